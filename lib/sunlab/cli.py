@@ -5,10 +5,12 @@ Exit status: 0 done; 1 failed; 2 usage or a wrong lab file; `exec` passes on the
 import argparse
 import json
 import os
+import subprocess
 import sys
 from pathlib import Path
 from typing import Callable, Dict, List, Optional
 
+from sunlab.demo import TEXT, add_options
 from sunlab.disks.fault import FORM
 from sunlab.lab import Lab, LabError, labs, take_down
 from sunlab.network import CommandFailed
@@ -22,7 +24,7 @@ EXAMPLE = """example:
   sunlab down
 With several labs, name one: sunlab --lab NAME …, or SUNLAB=NAME."""
 
-SCENARIO = """a scenario (lab files: see docs/lab.md); steps are up, kill, boot,
+SCENARIO = """a scenario (lab files: see docs/developer/lab.md); steps are up, kill, boot,
 freeze, thaw, wait-booted, cut, heal, disk, exec, expect, sleep
   lab: lab.yaml
   steps:
@@ -46,7 +48,22 @@ def the_lab(options: argparse.Namespace) -> Lab:
     return Lab(name)
 
 
+def install_packages() -> None:
+    """The Debian packages that a lab needs, if some are absent. Raises LabError."""
+    if subprocess.run(["/bin/bash", str(Path(__file__).with_name("packages"))], check=False).returncode:
+        raise LabError("not all packages that a lab needs could be installed")
+
+
+def demo(options: argparse.Namespace) -> int:
+    if os.geteuid() != 0:
+        raise LabError("the demo must run as root: it makes namespaces and mounts of its own")
+    install_packages()
+    from sunlab.demo.main import play
+    return play(options)
+
+
 def up(options: argparse.Namespace) -> int:
+    install_packages()
     lab = Lab.up(options.file)
     if not options.no_wait:
         for node in lab.spec.nodes:
@@ -171,6 +188,7 @@ def arguments() -> argparse.ArgumentParser:
         sub.set_defaults(does=does)
         return sub
 
+    add_options(command("demo", demo, TEXT, "sunlab demo --json out.json"))
     sub = command("up", up, "build a lab and boot its nodes", "sunlab up lab.yaml")
     sub.add_argument("file")
     sub.add_argument("--no-wait", action="store_true", help="do not wait until the nodes have booted")

@@ -1,6 +1,7 @@
 """The end of a boot: what halt(8), reboot(8), uadmin(8) and init(8) do to a node's processes and file systems."""
 from __future__ import annotations
 
+import contextlib
 import os
 import signal
 import time
@@ -11,6 +12,11 @@ from sunlab.storage.mounts import Served
 
 KERNEL = ("zfs-fuse", "sunlab-disks", "sunlab-nfs")      # stands for what is in the kernel on Solaris
 TERM_S = 5.0                # halt.c gives processes so long after SIGTERM
+WRITE_S = 2.0               # and a disk that hangs does not keep the host from its end for longer
+RESETTING = "/etc/svc/volatile/resetting"       # there from before anybody is killed (halt.c, uadmin.c)
+ATTACHING = "/run/sunlab-attaching"             # while it is there a driver's attach(9E) is under way
+FREEZES_WITHIN = 3                              # seconds that mdboot() waits for that (devcfg.c, devtree_freeze)
+NOSYNC = "/run/sunlab-nosync"                   # uadmin(A_DUMP, AD_NOSYNC) has been called since the boot
 
 
 def others() -> list[int]:
@@ -29,10 +35,15 @@ def others() -> list[int]:
     return found
 
 
-def kill_all() -> None:
-    """SIGTERM to everybody, SIGKILL to who is left 5 s later. Nobody's stop method runs, and nothing starts again."""
+def kill_all(asked: bool = True) -> None:
+    """SIGTERM to everybody if they are `asked`, SIGKILL to who is left 5 s later.
+
+    Nobody's stop method runs, and nothing starts again.
+    """
     client.call("ending", [])
-    for number, wait_s in ((signal.SIGTERM, TERM_S), (signal.SIGKILL, 1.0)):
+    with contextlib.suppress(OSError):                  # a zone has no such folder
+        os.close(os.open(RESETTING, os.O_WRONLY | os.O_CREAT, 0o755))
+    for number, wait_s in ((signal.SIGTERM, TERM_S), (signal.SIGKILL, 1.0))[0 if asked else 1:]:
         for pid in others():
             try:
                 os.kill(pid, number)
@@ -51,13 +62,40 @@ def flush() -> None:
     with open("/proc/mounts", encoding="utf-8") as file:
         mounts = [line.split() for line in file]
     places = [place for _, place, kind, *_ in mounts if kind == "fuse.zfs"]
-    disks = [place for source, place, kind, *_ in mounts if kind == "ext4" and source.startswith("/dev/dsk/")]
+    disks = ufs()
     served = Served()
     for place in reversed([place for _, place, *_ in mounts if place in places + disks]):
         if os.spawnv(os.P_WAIT, "/bin/umount", ["umount", place]):
             os.spawnv(os.P_WAIT, "/bin/umount", ["umount", "-l", place])
-    served.await_fewer(len(places))
+    served.await_fewer(len(places), WRITE_S)
     os.sync()
+
+
+def freeze_devices() -> None:
+    """What A_REBOOT does before it stops the other processors: the node goes on meanwhile."""
+    for _ in range(FREEZES_WITHIN):
+        if not os.path.exists(ATTACHING):
+            return
+        time.sleep(1)
+
+
+def panic() -> None:
+    """A_DUMP: nobody runs any more, but UFS is written unless AD_NOSYNC came first; ZFS is not (panic.c)."""
+    places = [] if os.path.exists(NOSYNC) else ufs()
+    # Who called waits anyway, and who waits outside for one that is stopped would not see its end.
+    for pid in set(others()) - {os.getppid()} if places else ():
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGSTOP)
+    for place in places:
+        linux.syncfs(place)
+    linux.restart()
+
+
+def ufs() -> list[str]:
+    """Where file systems of type ufs are mounted."""
+    with open("/proc/mounts", encoding="utf-8") as file:
+        mounts = [line.split() for line in file]
+    return [place for source, place, kind, *_ in mounts if kind == "ext4" and source.startswith("/dev/dsk/")]
 
 
 def act(what: str) -> None:

@@ -2,6 +2,7 @@
 
 The product is installed by reading its IPS manifest, so a file that the package forgets is missing in the lab too.
 """
+import functools
 import os
 import shlex
 import shutil
@@ -11,37 +12,39 @@ from pathlib import Path
 from typing import Dict, Iterator, List, Tuple
 
 from sunlab.init import VENV
+from sunlab.platform import PLATFORMS
 
 HERE = Path(__file__).parent
-CHECKOUT = HERE.parents[1]
-PACKAGE = CHECKOUT / "pkg/sundog.p5m"
+#: What the package has besides the library: an installation has a copy, see setup.py.
+INSTALLED = (HERE / "product").is_dir()
+PARTS = HERE / "product" if INSTALLED else HERE.parents[1]
+PACKAGE = PARTS / "pkg/sundog.p5m"
 SYSTEM_PYTHON = "/usr/bin/python3"
+#: Where the product looks for a Python first, see pkg/python.
+FIRST_PYTHON = "/usr/bin/python3.14"
 
 #: Where each command of the lab is found in a node, and the module of sunlab.commands that is it.
 COMMANDS = {f"usr/sbin/{name}": name for name in ("svcadm", "svccfg", "ipadm", "dladm", "ifconfig", "ipmpstat", "route",
                                                    "ping", "arp", "zoneadm",
                                                    "zonecfg", "zlogin", "zpool", "uadmin", "reboot", "halt",
                                                    "poweroff", "init", "shutdown", "fmadm", "fmdump",
-                                                   "syslogd")}
+                                                   "syslogd", "fuser", "dumpadm")}
 COMMANDS.update({f"usr/bin/{name}": name for name in ("svcs", "svcprop", "netstat", "hostid", "uname", "zonename",
-                                                     "auths", "profiles", "pfexec", "ctstat")})
+                                                     "auths", "profiles", "pfexec", "ctstat", "priocntl", "pkill")})
 COMMANDS["usr/sbin/zonename"] = "zonename"
 COMMANDS.update({f"usr/sbin/{name}": name for name in ("mount", "umount", "mountall", "fsck", "newfs", "fstyp",
-                                                           "df")})
-COMMANDS["usr/bin/df"] = "df"
+                                                           "df", "share", "unshare")})
+COMMANDS.update({"usr/bin/df": "df", "usr/bin/kstat": "kstat", "usr/bin/pgrep": "pgrep", "usr/sbin/swap": "swap"})
 COMMANDS.update({f"usr/sbin/{name}": "useradd" for name in ("useradd", "usermod", "roleadd", "rolemod")})
 
 #: Commands that only nodes of one platform have.
-PLATFORM_COMMANDS = {"solaris": {"usr/sbin/svcbundle": "svcbundle"}}
+PLATFORM_COMMANDS = {"solaris": {"usr/sbin/svcbundle": "svcbundle", "usr/sbin/netadm": "netadm"}}
 
 LAUNCHER = """#!{python} -IS
 import sys
 sys.path.insert(0, "/usr/lib/sunlab/lib")
 from sunlab.commands.{name} import main
 sys.exit(main(sys.argv[1:]))
-"""
-PYTHON = """#!/bin/sh
-PYTHONPATH=/usr/lib/sundog/lib exec {python} -s "$@"
 """
 
 
@@ -52,7 +55,8 @@ class ImageError(Exception):
 def build(image: Path) -> None:
     """Fill `image` with everything a node has that this host has not."""
     lab = image / "usr/lib/sunlab/lib/sunlab"
-    shutil.copytree(HERE, lab, ignore=shutil.ignore_patterns("__pycache__", "image", "solaris", "demo", "measure"))
+    compile_source(SYSTEM_PYTHON, HERE)
+    shutil.copytree(HERE, lab, ignore=shutil.ignore_patterns("image", "solaris", "demo", "measure", "product"))
     shutil.copytree(HERE / "image", image, dirs_exist_ok=True, symlinks=True, ignore=shutil.ignore_patterns("lib"))
     if (HERE / "image/lib").exists():
         shutil.copytree(HERE / "image/lib", image / "usr/lib", dirs_exist_ok=True, symlinks=True)
@@ -63,6 +67,9 @@ def build(image: Path) -> None:
         real = image / f"usr/lib/sunlab/zfs-fuse/{name}"
         real.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy2(f"/usr/sbin/{name}", real)
+    script(image / "usr/lib/sunlab/zfs-fuse/share", LAUNCHER.format(python=SYSTEM_PYTHON, name="zfs"))
+    (image / "usr/lib/sunlab/procps").mkdir()
+    shutil.copy2("/usr/bin/pgrep", image / "usr/lib/sunlab/procps/pgrep")
     (image / "usr/sbin/sh").symlink_to("/usr/bin/dash")
     precompile(SYSTEM_PYTHON, image / "usr/lib/sunlab/lib")
     install_product(image)
@@ -74,6 +81,8 @@ def add_platform(platform: str, layer: Path) -> None:
     family = platform.rstrip("0123456789.")
     for path, name in PLATFORM_COMMANDS.get(family, {}).items():
         script(layer / path, LAUNCHER.format(python=SYSTEM_PYTHON, name=name))
+    for brand in PLATFORMS[platform].brands:
+        (layer / "usr/lib/brand" / brand).mkdir(parents=True, exist_ok=True)
     own = HERE / family
     if own.is_dir():
         shutil.copytree(own / "lib", layer / "usr/lib", dirs_exist_ok=True)
@@ -92,6 +101,13 @@ def script(path: Path, text: str) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text(text)
     path.chmod(0o755)
+
+
+@functools.lru_cache(maxsize=None)
+def compile_source(python: str, folder: Path) -> None:
+    """Once for all labs, where that can be: what is compiled is copied along, and good by the time of its source."""
+    subprocess.run([python, "-m", "compileall", "-qq", str(folder)], check=False,
+                   env={**os.environ, "PYTHONDONTWRITEBYTECODE": ""})
 
 
 def precompile(python: str, folder: Path) -> None:
@@ -113,8 +129,21 @@ def merged(path: str) -> str:
     return f"usr/{path}" if path.split("/")[0] in ("lib", "bin", "sbin") else path
 
 
+def add_user(image: Path, pairs: Dict[str, str]) -> None:
+    """As pkg(7) does without a uid: the first free one below 100. Its group is noaccess."""
+    target = image / "etc/passwd"
+    lines = (target if target.exists() else Path("/etc/passwd")).read_text(encoding="utf-8").splitlines()
+    uid = next(uid for uid in range(1, 100) if not any(line.split(":")[2:3] == [str(uid)] for line in lines))
+    lines.append("{username}:*:{uid}:60002:{gcos-field}:{home-dir}:{login-shell}".format(uid=uid, **pairs))
+    target.parent.mkdir(parents=True, exist_ok=True)
+    target.write_text("".join(line + "\n" for line in lines), encoding="utf-8")
+
+
 def install_product(image: Path) -> None:
+    compile_source(sys.executable, HERE.parent / "sundog")
     for kind, operands, pairs in actions():
+        if kind == "user":
+            add_user(image, pairs)
         if kind not in ("file", "dir", "link"):
             continue
         target = image / merged(pairs["path"])
@@ -125,15 +154,17 @@ def install_product(image: Path) -> None:
         if kind == "link":
             target.symlink_to(pairs["target"])
             continue
-        source = CHECKOUT / operands[0]
+        name = operands[0]
+        source = HERE.parent / name[len("lib/"):] if name.startswith("lib/") else PARTS / name
         if not source.is_file():
             raise ImageError(f"{PACKAGE}: {operands[0]} is not there; run pkg/generate")
-        shutil.copyfile(source, target)
+        shutil.copy2(source, target)
         target.chmod(int(pairs.get("mode", "0644"), 8))
+        compiled = source.parent / "__pycache__" / f"{source.stem}.{sys.implementation.cache_tag}.pyc"
+        if compiled.is_file():
+            (target.parent / "__pycache__").mkdir(exist_ok=True)
+            shutil.copyfile(compiled, target.parent / "__pycache__" / compiled.name)
     python = image / "usr/lib/sundog/python"
-    if python.is_symlink() or python.exists():
-        python.unlink()
-    script(python, PYTHON.format(python=f"{VENV}/bin/python"))
+    # The lab's own Python has what the product needs of PyPI.
+    script(python, python.read_text(encoding="utf-8").replace(FIRST_PYTHON, f"{VENV}/bin/python", 1))
     precompile(sys.executable, image / "usr/lib/sundog/lib")
-
-

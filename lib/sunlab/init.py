@@ -100,8 +100,10 @@ def add_lines(dev: str, lines: Mapping[str, str]) -> None:
 
 def main() -> None:
     """Boot: what the kernel does on Solaris before it starts svc.startd."""
-    for folder in ("/run/zfs", "/run/lock/zfs", "/var/lib/zfs", "/etc/zfs", "/run/svc"):
+    for folder in ("/run/zfs", "/run/lock/zfs", "/var/lib/zfs", "/etc/zfs", "/run/svc/volatile", "/etc/svc"):
         os.makedirs(folder, exist_ok=True)
+    if not os.path.lexists("/etc/svc/volatile"):
+        os.symlink("/run/svc/volatile", "/etc/svc/volatile")        # a tmpfs on Solaris, too
     start_zfs()
     if os.path.exists(CACHE):       # its pools are imported by now; svc:/system/filesystem/local mounts them on Solaris
         subprocess.run(["/usr/sbin/zfs", "mount", "-a"], check=False)
@@ -139,7 +141,9 @@ def own_addresses(addresses: Mapping[str, str]) -> str:
     lines = []
     for number, address in enumerate(addresses.values()):
         label = "v6" if ":" in address else "v4"
-        lines += [f"if net{number}\n", f"addr net{number}/{label} static {address} up -\n"]
+        # Without its link-local address an interface takes no other of IPv6.
+        first = [f"addr net{number}/linklocal addrconf :: up -\n"] if label == "v6" else []
+        lines += [f"if net{number}\n", *first, f"addr net{number}/{label} static {address} up -\n"]
     return "".join(lines)
 
 

@@ -15,9 +15,12 @@ from typing import Any, Dict, List, Mapping, Optional, Sequence, Tuple, Type, Un
 
 import yaml
 
-from sunlab import array, bmc, cgroups, drives, image, init, linux, nas, network, power, serial
+from sunlab import bmc, cgroups, image, init, linux, network, power, serial
+from sunlab.disks import array, drives
 from sunlab.disks.fault import fault_of
+from sunlab.nfs import nas
 from sunlab.places import BASE, Places
+from sunlab.smf.client import call
 from sunlab.spec import Spec, parse, read
 
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin", "HOME": "/root", "LC_ALL": "C", "TERM": os.environ.get("TERM", "dumb")}
@@ -171,15 +174,23 @@ class Lab:
     def wait_booted(self, node: str, timeout: float = 60) -> None:
         """Until milestone/multi-user-server is online."""
         deadline = time.monotonic() + timeout
-        query = ["svcs", "-H", "-o", "state", "svc:/milestone/multi-user-server:default"]
-        while True:
-            if power.pid_of(self.places, node):
-                done = self.exec(node, query, check=False)
-                if done.stdout.strip() == "online":
-                    return
+        while not self._booted(node):
             if time.monotonic() > deadline:
                 raise LabError(f"node {node} has not booted in {timeout:g} s; see {self.places.node(node)}/power.log")
             time.sleep(0.05)
+
+    def _booted(self, node: str) -> bool:
+        """Asks svc.startd without a command: those that wait would take the time of the one that boots."""
+        pid = power.pid_of(self.places, node)
+        if not pid:
+            return False
+        self.argv(node, ())             # a frozen one would not answer
+        try:
+            said = call("svcs", ["-H", "-o", "state", "svc:/milestone/multi-user-server:default"],
+                        door=f"/proc/{pid}/root/run/svc/door")
+        except (OSError, ValueError):   # switched off meanwhile
+            return False
+        return ("out", "online\n") in (said or [])
 
     def kill(self, node: str, plug: bool = False) -> None:
         """Cut the power of a node or a NAS; with `plug` a node's controller's too, which otherwise lives on."""
@@ -230,6 +241,8 @@ class Lab:
     def disk(self, node: str, disk: str, fault: str) -> None:
         """What is wrong with a disk as that node sees it: `slow MS`, `hang`, `fail`, or `ok`; it stays so over a boot.
 
+        `volatile`: what it writes stays in the disk's cache until that is flushed; `lose`: the cache is lost now.
+
         In force when this returns. Raises LabError.
         """
         if node not in self.spec.nodes:
@@ -243,7 +256,8 @@ class Lab:
             fault_of(fault)
         except ValueError as problem:
             raise LabError(str(problem)) from problem
-        drives.set_fault(self.places, node, disk, fault, power.pid_of(self.places, node))
+        drives.set_fault(self.places, node, disk, fault, power.pid_of(self.places, node),
+                         self.spec.nodes[node].seen(disk))
 
     def unplug(self, node: str, interface: str) -> None:
         """Pull the cable out of a node's interface, such as net0, its controller's (bmc) or a serial line's (term/a).

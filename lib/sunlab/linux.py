@@ -59,6 +59,15 @@ def sethostname(name: str) -> None:
     _checked(_libc.sethostname(name.encode(), len(name)), "sethostname")
 
 
+def syncfs(place: str) -> None:
+    """Write what the file system that holds `place` has not yet written."""
+    descriptor = os.open(place, os.O_RDONLY)
+    try:
+        _checked(_libc.syncfs(descriptor), f"syncfs {place}")
+    finally:
+        os.close(descriptor)
+
+
 def restart() -> None:
     """Reset this pid namespace: its init dies of SIGHUP, and everything in it at once (reboot(2))."""
     _checked(_libc.reboot(ctypes.c_int(_RESTART)), "reboot")

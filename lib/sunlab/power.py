@@ -10,7 +10,8 @@ import time
 import traceback
 from pathlib import Path
 
-from sunlab import cgroups, drives, init, linux, network, serial
+from sunlab import cgroups, init, linux, network, serial
+from sunlab.disks import drives
 from sunlab.places import Places
 from sunlab.spec import NodeSpec, Spec
 from sunlab.zones.registry import alive
@@ -144,7 +145,7 @@ def _init(spec: Spec, places: Places, node: NodeSpec, from_parent: int, contract
         cgroups.enter(places.cgroup(node.name) / "kernel")
         if os.read(from_parent, 2) == b"go":
             os.close(from_parent)
-            disks = {name: places.disks / name for name in node.disks if name not in spec.faulty}
+            disks = {node.seen(name): places.disks / name for name in node.disks if name not in spec.faulty}
             init.prepare(node.name, places.node(node.name), places.image, disks, contracts,
                          lambda root: drives.start(spec, places, node, root), serial.ends(places, node.name))
     except Exception:  # noqa: BLE001 - as above

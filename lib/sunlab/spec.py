@@ -1,6 +1,6 @@
 """The lab file: which hosts, networks, disks and clients there are. Every mistake is said with its line.
 
-Form: see docs/lab.md. Reading never touches the machine.
+Form: see docs/developer/lab.md. Reading never touches the machine.
 """
 import ipaddress
 import json
@@ -15,6 +15,7 @@ from sunlab.platform import PLATFORMS
 
 NAME = re.compile(r"^[a-z][a-z0-9-]{0,10}$")
 DISK = re.compile(r"^c\d+t\d+d\d+s\d+$")
+CONTROLLER = re.compile(r"^c\d+$")
 EXPORTED = re.compile(r"^(/[A-Za-z0-9][A-Za-z0-9._-]*)+$")
 PORT = re.compile(r"^[a-z]$")
 SIZE = re.compile(r"^(\d+)([KMG])$")
@@ -46,6 +47,12 @@ class NodeSpec:
     disks: Tuple[str, ...]
     platform: str = "illumos"
     bmc: Optional[BmcSpec] = None
+    controllers: Mapping[str, str] = field(default_factory=dict)    # c0 of the lab file -> its name there, c3
+
+    def seen(self, disk: str) -> str:
+        """What the node calls a disk: each host numbers its controllers by itself."""
+        controller = disk[:disk.index("t")]
+        return self.controllers.get(controller, controller) + disk[len(controller):]
 
 
 @dataclass(frozen=True)
@@ -186,7 +193,7 @@ def parse(text: str, name: str, folder: Path) -> Spec:
         where = f"{mark.line + 1}:{mark.column + 1}" if mark else "1:1"
         raise SpecError([f"{name}:{where}: error: this is not YAML: {problem.problem}"]) from problem
     if tree is None:
-        raise SpecError([f"{name}:1:1: error: the file is empty; see docs/lab.md for its form"])
+        raise SpecError([f"{name}:1:1: error: the file is empty; see docs/developer/lab.md for its form"])
     spec = _spec(reader, tree, folder)
     if reader.problems:
         raise SpecError(reader.problems)
@@ -284,7 +291,7 @@ def _node(reader: Reader, name: str, node: Any, networks: Mapping[str, str], dis
           number: int) -> NodeSpec:
     if not NAME.match(name):
         reader.wrong(node, f"a node's name is up to 11 of a-z, 0-9 and -, not {name!r}")
-    own = reader.mapping(node, ("addresses", "hostid", "disks", "platform", "bmc"))
+    own = reader.mapping(node, ("addresses", "hostid", "disks", "platform", "bmc", "controllers"))
     chosen = tuple(reader.text(item) for item in own["disks"].value) if "disks" in own else tuple(disks)
     for disk in chosen:
         if disk not in disks:
@@ -295,7 +302,13 @@ def _node(reader: Reader, name: str, node: Any, networks: Mapping[str, str], dis
     hostid = reader.number(own["hostid"], 16, "a hostid", "1845715f") if "hostid" in own else 0x18450000 + number
     addresses = _addresses(reader, own.get("addresses"), networks)
     bmc = _bmc(reader, own["bmc"], networks) if "bmc" in own else None
-    return NodeSpec(name, addresses, hostid, chosen, platform, bmc)
+    controllers = {key: reader.text(value) for key, value in _section(reader, own, "controllers").items()}
+    made = NodeSpec(name, addresses, hostid, chosen, platform, bmc, controllers)
+    if not all(map(CONTROLLER.match, (*controllers, *controllers.values()))):
+        reader.wrong(own["controllers"], "controllers are c0, c1 and so on, as in {c0: c3}")
+    elif len({made.seen(disk) for disk in chosen if DISK.match(disk)}) < len([d for d in chosen if DISK.match(d)]):
+        reader.wrong(own["controllers"], "two disks would have one name; give each controller another")
+    return made
 
 
 def _bmc(reader: Reader, node: Any, networks: Mapping[str, str]) -> BmcSpec:

@@ -36,6 +36,10 @@ class Target:
         """Another host that sees the same disks, if there is one."""
         return None
 
+    def fail_disk(self, fails: bool) -> bool:
+        """Let every request to the spare disk fail for this host alone, or no more; False where that cannot be had."""
+        return False
+
     def put(self, path: str, text: str) -> None:
         """A file with this text."""
         assert self.run(f"cat > {path}", text).status == 0, path
@@ -57,23 +61,21 @@ class Target:
         deadline = time.monotonic() + within_s
         while (said := self.run(test)).status != 0:
             assert time.monotonic() < deadline, f"waited in vain for: {test}\nlast: {said.out}{said.err}"
-            time.sleep(0.02)
+            time.sleep(0.05)
 
     # ---- services
 
     def load(self, name: str, body: str) -> str:
         """Import a service `site/conf-NAME` with one instance, made of the elements `body`; its FMRI."""
         path = f"/var/tmp/conf-{name}.xml"
-        self.put(path, manifest(name, body))
-        self.do(f"svccfg import {path}")
+        self.do(f"cat > {path} && svccfg import {path}", manifest(name, body))
         return fmri(name)
 
     def unload(self, name: str) -> None:
         """Stop and delete it, whatever state it is in."""
-        self.run(f"svcadm disable {fmri(name)}")
-        self.run(f"for i in 1 2 3 4 5 6 7 8 9 10; do [ \"$(svcs -Ho state {fmri(name)})\" = disabled ] && break; "
-                 "sleep 0.2; done")
-        self.run(f"svccfg delete -f {PREFIX}{name}; rm -f /var/tmp/conf-{name}.xml")
+        self.run(f"svcadm disable {fmri(name)}; "
+                 f"for i in 1 2 3 4 5 6 7 8 9 10; do [ \"$(svcs -Ho state {fmri(name)})\" = disabled ] && break; "
+                 f"sleep 0.2; done; svccfg delete -f {PREFIX}{name}; rm -f /var/tmp/conf-{name}.xml")
 
     def reaches(self, name: str, state: str) -> None:
         """Wait until the service rests in that state."""
@@ -97,6 +99,9 @@ class LabTarget(Target):
         done = self.lab.exec(self.node, ["/bin/sh", "-c", command], input=text, check=False)
         return Said(done.returncode, done.stdout, done.stderr)
 
+    def fail_disk(self, fails: bool) -> bool:
+        self.lab.disk(self.node, "c0t1d0s0", "fail" if fails else "ok")
+        return True
 
     def second(self) -> "Optional[Target]":
         return LabTarget(self.lab, "n2" if self.node == "n1" else "n1", self.platform)

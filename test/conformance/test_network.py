@@ -2,7 +2,7 @@
 import itertools
 import os
 import re
-from typing import Iterator
+from typing import Callable, Iterator
 
 import pytest
 
@@ -67,6 +67,7 @@ def test_parsable_fields_have_no_header_and_may_be_named_in_capitals(host: Targe
 @both
 @row("IPADM-ADDR-03", "libofmt, escapes")
 def test_colons_in_a_value_have_a_backslash_unless_it_is_alone(host: Target, interface: str) -> None:
+    host.do(f"ipadm create-addr -t -T addrconf {interface}/v6")
     host.do(f"ipadm create-addr -t -T static -a 2001:db8::5/64 {interface}/six")
     settled(host, f"{interface}/six")
     assert field(host, f"{interface}/six", "addrobj,addr") == f"{interface}/six:2001\\:db8\\:\\:5/64"
@@ -205,6 +206,14 @@ def test_a_temporary_address_is_not_persistent(host: Target, interface: str) -> 
     host.fails(f"grep {interface} /etc/ipadm/ipadm.conf")
 
 
+@both
+@row("IPADM-DEPRECATED-01", "ipadm(8), deprecated; ip_if.c, ipif_select_source_v4")
+def test_an_address_may_be_the_source_of_nothing(host: Target, interface: str) -> None:
+    host.do(f"ipadm create-addr -t -T static -d -a {A} {interface}/v4")
+    host.do(f"ipadm set-addrprop -t -p deprecated=on {interface}/v4 && ipadm up-addr -t {interface}/v4")
+    assert host.do(f"ipadm show-addrprop -c -o current -p deprecated {interface}/v4") == "on\n"
+
+
 @row("IPADM-TEMPORARY-02", "libipadm, IPADM_TEMPORARY_OBJ")
 def test_a_temporary_address_takes_no_persistent_change(host: Target, interface: str) -> None:
     host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
@@ -249,7 +258,59 @@ def test_a_bare_ipadm_shows_interfaces_with_their_addresses_on_solaris(host: Tar
     assert any(line.split()[:3] == ["lo0/v4", "static", "ok"] for line in lines)
 
 
+@both
+@row("IPADM-V6-01", "ipadm_if.c, IFF_NOLINKLOCAL; ip_if.c, ip_sioctl_addr: ipif_id 0")
+def test_an_interface_without_a_link_local_address_takes_no_other_of_ipv6(host: Target, interface: str) -> None:
+    six = f"ipadm create-addr -t -T static -a 2001:db8::6/64 {interface}/six"
+    assert "assign requested address" in host.fails(six)
+    host.do(f"ipadm create-addr -t -T addrconf -p stateless=no,stateful=no {interface}/v6; {six}")
+
+
+# ---- profiles
+
+
+@solaris
+@row("NETADM-01", "Solaris 11.4 netadm(8); nwamd of illumos, ncu_ip.c, nwamd_ncu_handle_if_state_event")
+def test_under_a_reactive_profile_an_address_of_ipadm_does_not_stay(request: pytest.FixtureRequest,
+                                                                   host: Target) -> None:
+    assert re.search("^ncp +DefaultFixed +online", host.do("netadm list -p ncp"), re.M)
+    if request.config.getoption("--target") == "local":
+        pytest.skip("it would take down the network of this host")
+    own = host.do("ipadm show-addr -p -o addrobj | grep -v ^lo0 | head -1").partition("/")[0]
+    host.do("netadm enable -p ncp Automatic")
+    try:
+        host.do(f"ipadm create-addr -t -T static -a {A} {own}/conf")
+        host.until(f"! ipadm show-addr {own}/conf")
+    finally:
+        host.do("netadm enable -p ncp DefaultFixed")
+
+
 # ---- groups
+
+
+@illumos
+@row("IPMP-02", "ipadm_addr.c, i_ipadm_validate_create_addr: i_ipadm_is_under_ipmp")
+def test_illumos_makes_no_address_on_a_link_of_a_group(host: Target, interface: str) -> None:
+    in_group(host, interface, lambda: host.fails(f"ipadm create-addr -t -T static -a {A} {interface}/v4"))
+
+
+@solaris
+@row("IPMP-03", "Solaris 11.4, Administering TCP/IP Networks, IPMP, and IP Tunnels: IPMP Addressing")
+def test_solaris_makes_a_test_address_there(host: Target, interface: str) -> None:
+    def make() -> None:
+        host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
+        assert host.do(f"ipadm show-addrprop -c -o current -p deprecated {interface}/v4") == "on\n"
+    in_group(host, interface, make)
+
+
+def in_group(host: Target, interface: str, act: Callable[[], object]) -> None:
+    group = f"confg{next(NUMBERS)}"
+    host.do(f"ipadm create-ipmp -t -i {interface} {group}")
+    try:
+        act()
+    finally:
+        host.run(f"ipadm delete-addr {interface}/v4; ipadm remove-ipmp -t -i {interface} {group}")
+        host.do(f"ipadm delete-ipmp {group}")
 
 
 @both
@@ -264,76 +325,3 @@ def test_a_group_is_made_of_interfaces_and_taken_apart(host: Target, interface: 
     finally:
         host.run(f"ipadm remove-ipmp -t -i {interface} {group}")
         host.do(f"ipadm delete-ipmp {group}")
-
-
-# ---- links
-
-
-@illumos
-@row("DLADM-LINK-01", "dladm.c, show-link")
-def test_show_link_has_a_bridge_column_on_illumos(host: Target) -> None:
-    assert host.do("dladm show-link").splitlines()[0].split() == ["LINK", "CLASS", "MTU", "STATE", "BRIDGE", "OVER"]
-
-
-@solaris
-@row("DLADM-LINK-02", "Solaris 11.4 dladm(8), show-link")
-def test_show_link_has_none_on_solaris(host: Target) -> None:
-    assert host.do("dladm show-link").splitlines()[0].split() == ["LINK", "CLASS", "MTU", "STATE", "OVER"]
-
-
-@both
-@row("DLADM-LINK-03", "dladm(8), show-link -p")
-def test_link_and_state_are_the_fields_to_ask_for(host: Target, link: str) -> None:
-    assert host.do(f"dladm show-link -p -o link,state {link}") == f"{link}:up\n"
-    assert host.do(f"dladm show-link -p -o class {link}") == "vnic\n"
-
-
-@both
-@row("DLADM-PHYS-01", "dladm.c, show-phys")
-def test_show_phys_has_its_columns(host: Target) -> None:
-    assert host.do("dladm show-phys").splitlines()[0].split() == ["LINK", "MEDIA", "STATE", "SPEED", "DUPLEX", "DEVICE"]
-
-
-@both
-@row("DLADM-P-01", "dladm.c, -p requires -o")
-def test_p_needs_o_in_dladm_too(host: Target) -> None:
-    assert "-p requires -o" in host.fails("dladm show-link -p")
-
-
-@row("DLADM-VNIC-01", "dladm(8), create-vnic -m")
-def test_a_vnic_may_be_given_its_mac_address(host: Target) -> None:
-    over = host.do("dladm show-phys -p -o link | head -1").strip()
-    name = f"confm{next(NUMBERS)}"
-    host.do(f"dladm create-vnic -t -l {over} -m 2:8:20:11:22:33 {name}")
-    try:
-        assert host.do(f"dladm show-vnic -p -o macaddress {name}").strip().replace("\\", "") == "2:8:20:11:22:33"
-        assert "already" in host.fails(f"dladm create-vnic -t -l {over} {name}")
-    finally:
-        host.do(f"dladm delete-vnic -t {name}")
-
-
-@row("DLADM-VNIC-02", "dladm.c, delete-vnic")
-def test_a_vnic_in_use_is_not_deleted(host: Target, interface: str) -> None:
-    host.fails(f"dladm delete-vnic -t {interface}")
-    assert host.do(f"dladm show-link -p -o link {interface}") == f"{interface}\n"
-
-
-# ---- ifconfig
-
-
-@both
-@row("IFCONFIG-01", "ifconfig(8), addif, removeif")
-def test_addif_makes_a_logical_interface(host: Target, interface: str) -> None:
-    host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
-    assert "Created new logical interface" in host.do(f"ifconfig {interface} addif 192.0.2.20/24 up")
-    host.until(f"ifconfig {interface}:1 | grep 192.0.2.20")
-    assert "192.0.2.20" in host.do("ipadm show-addr -p -o addr")
-    host.do(f"ifconfig {interface} removeif 192.0.2.20")
-    host.fails(f"ifconfig {interface}:1")
-
-
-@row("IFCONFIG-02", "ifconfig(8), a name that is none")
-def test_ifconfig_says_what_it_does_not_know(host: Target) -> None:
-    said = host.run("ifconfig ghost0")
-    assert said.status == 1
-    assert re.match(r"ifconfig: (status: SIOCGLIFFLAGS: )?ghost0: no such interface", said.err + said.out)

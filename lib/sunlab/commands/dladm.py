@@ -1,4 +1,4 @@
-"""dladm(8): the links of a lab node: show-link, show-phys, show-vnic, create-vnic, delete-vnic, rename-link."""
+"""dladm(8): the links of a lab node: show-link, show-phys, VNICs, etherstubs, rename-link."""
 from __future__ import annotations
 
 import sys
@@ -9,6 +9,7 @@ from sunlab.net.columns import Refused, Usage, options, show
 
 LINK = {"LINK": 11, "CLASS": 9, "MTU": 7, "STATE": 9, "BRIDGE": 11, "OVER": 11}
 PHYS = {"LINK": 13, "MEDIA": 21, "STATE": 11, "SPEED": 7, "DUPLEX": 10, "DEVICE": 13}
+CLASSES = {vnic.KIND: "vnic", vnic.STUB: "etherstub"}
 VNIC = {"LINK": 13, "OVER": 13, "SPEED": 7, "MACADDRESS": 18, "MACADDRTYPE": 20, "VID": 5}
 
 
@@ -42,7 +43,7 @@ def show_link(words: list[str]) -> None:
     here = data_links([])
     under = {name: here[by_index[link.over]] for name, link in here.items()
              if link.kind == vnic.KIND and link.over in by_index}
-    rows = [{"LINK": name, "CLASS": "vnic" if link.kind == vnic.KIND else "phys", "MTU": str(link.mtu),
+    rows = [{"LINK": name, "CLASS": CLASSES.get(link.kind, "phys"), "MTU": str(link.mtu),
              "STATE": state(link, under.get(name)), "BRIDGE": "",
              "OVER": by_index.get(link.over, "") if link.kind == vnic.KIND else ""}
             for name, link in data_links(one_at_most(names, "show-link")).items()]
@@ -52,11 +53,11 @@ def show_link(words: list[str]) -> None:
 def show_phys(words: list[str]) -> None:
     given, names = options(words, "o", "p")
     here = data_links(one_at_most(names, "show-phys"))
-    if names and here[names[0]].kind == vnic.KIND:
+    if names and here[names[0]].kind in CLASSES:
         raise Refused(f"invalid link name '{names[0]}': not a physical link")
     rows = [{"LINK": name, "MEDIA": "Ethernet", "STATE": state(link), "SPEED": "10000" if link.running else "0",
              "DUPLEX": "full" if link.running else "unknown", "DEVICE": name}
-            for name, link in here.items() if link.kind != vnic.KIND]
+            for name, link in here.items() if link.kind not in CLASSES]
     show(PHYS, ",".join(PHYS), rows, given)
 
 
@@ -130,6 +131,39 @@ def delete_vnic(words: list[str]) -> None:
         persistent.drop("vnic", names[0])
 
 
+def show_etherstub(words: list[str]) -> None:
+    _, names = options(words, "", "")
+    here = data_links(one_at_most(names, "show-etherstub"))
+    found = [name for name, link in here.items() if link.kind == vnic.STUB]
+    if names and not found:
+        raise Refused(f"invalid etherstub name '{names[0]}': object not found")
+    sys.stdout.write("".join(f"{row}\n" for row in ["LINK", *found]) if found else "")
+
+
+def create_etherstub(words: list[str]) -> None:
+    given, names = options(words, "", "t")
+    if len(names) != 1:
+        raise Usage("create-etherstub [-t] <link>")
+    if "t" not in given:
+        raise Refused("sunlab: create-etherstub without -t: not modelled in this lab")
+    checked_name(names[0])
+    if names[0] in objects.links():
+        raise Refused("etherstub creation failed: object already exists")
+    netlink.add_bridge(names[0])
+
+
+def delete_etherstub(words: list[str]) -> None:
+    _, names = options(words, "", "t")
+    if len(names) != 1:
+        raise Usage("delete-etherstub [-t] <link>")
+    link = objects.links().get(names[0])
+    if link is None or link.kind != vnic.STUB:
+        raise Refused(f"invalid etherstub name '{names[0]}': object not found")
+    if any(other.kind == vnic.KIND and other.over == link.index for other in objects.links().values()):
+        raise Refused("etherstub deletion failed: link busy")
+    netlink.delete_link(link.index)
+
+
 def rename_link(words: list[str]) -> None:
     """Of a VNIC only: the lab gives the physical links their names at every boot."""
     _, names = options(words, "", "")
@@ -151,7 +185,8 @@ def rename_link(words: list[str]) -> None:
 
 
 SUBCOMMANDS = {"show-link": show_link, "show-phys": show_phys, "show-vnic": show_vnic, "create-vnic": create_vnic,
-               "delete-vnic": delete_vnic, "rename-link": rename_link}
+               "delete-vnic": delete_vnic, "rename-link": rename_link, "show-etherstub": show_etherstub,
+               "create-etherstub": create_etherstub, "delete-etherstub": delete_etherstub}
 
 
 def main(argv: list[str]) -> int:

@@ -18,6 +18,7 @@ def end(name: str, what: str, argv: "list[str]") -> int:
         ending.kill_all()
     if "n" not in letters and "q" not in letters:
         ending.flush()
+    ending.freeze_devices()
     ending.act(what)
     return 1
 

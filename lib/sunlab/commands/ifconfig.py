@@ -56,6 +56,9 @@ def show(row: Logical, present: dict[str, netlink.Link]) -> str:
     link = present[name]
     mtu = (8232 if row.family == "inet" else 8252) if name == "lo0" else link.mtu
     text = f"{row.name}: flags={flags(link, name, row)} mtu {mtu} index {link.index}\n"
+    from sunlab.net import apart
+    zone = apart.read().get(row.one.address) if row.one else None
+    text += f"\tzone {zone}\n" if zone else ""
     if row.family == "inet6":
         text += f"\tinet6 {row.one.cidr if row.one else '::/0'} \n"
     elif row.one is None:
@@ -167,6 +170,9 @@ def configure(row: Logical, words: list[str], present: dict[str, netlink.Link]) 
             del words[:2]
             remove(next((each for each in logical(present, family) if each.one and each.one.address == address
                          and each.name.partition(":")[0] == interface), Logical(name, family, None)), present)
+        elif word in ("zone", "-zone") and one is not None and (word == "-zone" or len(words) > 1):
+            words.pop(0)
+            into_zone(name, one, words.pop(0) if word == "zone" else "")
         elif word == "broadcast" and words[1:2] == ["+"]:
             del words[:2]
         elif word[0].isdigit() or ":" in word:
@@ -189,6 +195,15 @@ def set_state(name: str, one: Address | None, up: bool, present: dict[str, netli
         one.state = "down"
     objects.remember(one)
     return one
+
+
+def into_zone(name: str, one: Address, zone: str) -> None:
+    from sunlab.net import apart
+    if zone and not apart.is_up(zone):
+        raise Refused(f"unknown zone '{zone}'")
+    if zone and ":" not in name and ":" not in one.address:
+        raise Refused(f"SIOCSLIFZONE: {name}: Operation not supported")
+    apart.place(zone, one.address)
 
 
 def remove(row: Logical, present: dict[str, netlink.Link]) -> None:

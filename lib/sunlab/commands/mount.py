@@ -156,7 +156,8 @@ def plain(kind: str, special: str, place: str, chosen: list[str]) -> int:
         elif flags:
             linux.mount("none", place, "", flags | linux.MS_BIND | linux.MS_REMOUNT)
         table.note(place, kind, ",".join(["ro" if flags & linux.MS_RDONLY else "rw",
-                                          *(word for word in chosen if word not in ("ro", "rw"))]), int(time.time()))
+                                          *(word for word in chosen if word not in ("ro", "rw"))]), int(time.time()),
+                   special if kind == "lofs" else "")
     except OSError as problem:
         sys.stderr.write(f"mount: {special}: {os.strerror(problem.errno or 0)}\n")
         return 32

@@ -1,4 +1,6 @@
-"""uadmin(8): A_REBOOT (1) and A_DUMP (5) at once, A_SHUTDOWN (2) after the processes are killed and disks flushed."""
+"""uadmin(8): A_DUMP (5) at once, A_REBOOT (1) when no device is being attached, A_SHUTDOWN (2) after the processes are
+killed and disks flushed (uadmin.c, kadmin()).
+"""
 import os
 import sys
 
@@ -6,6 +8,7 @@ from sunlab import ending
 
 #: AD_HALT, AD_BOOT, AD_POWEROFF, AD_FASTREBOOT
 FUNCTIONS = {"0": "halt", "1": "reboot", "6": "power off", "8": "reboot"}
+NOSYNC = ["5", "7"]         # A_DUMP, AD_NOSYNC: only for the next panic
 
 
 def main(argv: "list[str]") -> int:
@@ -17,12 +20,18 @@ def main(argv: "list[str]") -> int:
         sys.stderr.write("uadmin: Not owner\n")
         return 1
     command, function = words[:2]
+    if words[:2] == NOSYNC:
+        os.close(os.open(ending.NOSYNC, os.O_WRONLY | os.O_CREAT, 0o600))
+        return 0
     if command not in ("1", "2", "5") or function not in FUNCTIONS:
         sys.stderr.write("uadmin: Invalid argument\n" if command not in ("3", "4", "7", "16", "23", "25")
                          else f"uadmin: {command} {function}: not modelled in this lab\n")
         return 1
+    if command == "5":
+        ending.panic()
     if command == "2":
-        ending.kill_all()
+        ending.kill_all(asked=False)
         ending.flush()
-    ending.act("reboot" if command == "5" else FUNCTIONS[function])
+    ending.freeze_devices()
+    ending.act(FUNCTIONS[function])
     return 1

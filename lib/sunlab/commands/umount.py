@@ -10,6 +10,7 @@ import sys
 
 from sunlab import linux
 from sunlab.fs import table
+from sunlab.storage.mounts import Served
 
 USAGE = """Usage:
 umount [-f] [-V] [-o specific_options] {special | mount-point}
@@ -71,7 +72,9 @@ def one_of(found: table.Mounted, said: list[str]) -> int:
     if found.place in table.OWN:
         return tell(errno.EBUSY, found.point)
     try:
-        if "-f" in said:
+        if found.kind == "zfs":
+            leave_zfs(found, "-f" in said)
+        elif "-f" in said:
             force(found)
         else:
             linux.umount(found.place)
@@ -82,6 +85,22 @@ def one_of(found: table.Mounted, said: list[str]) -> int:
         return tell(problem.errno or errno.EIO, found.point)
     table.forget(found.number)
     return 0
+
+
+def leave_zfs(found: table.Mounted, by_force: bool) -> None:
+    """Returns when zfs-fuse has written and closed it, as Solaris does: it can be destroyed at once. Raises OSError."""
+    served = Served()
+    try:
+        if found.device in table.in_zones():
+            raise OSError(errno.EBUSY, found.point)
+        linux.umount(found.place)
+    except OSError as problem:
+        if not by_force or problem.errno != errno.EBUSY:
+            raise
+        linux.umount(found.place, linux.MNT_DETACH)     # whoever has a file of it keeps it for zfs-fuse, too
+        return
+    if all(one.device != found.device for one in table.read()):
+        served.await_fewer(1)
 
 
 def force(found: table.Mounted) -> None:

@@ -72,7 +72,8 @@ def main(argv: list[str]) -> int:
 
 
 def enter(zone: str, init: int, given: dict[str, str], command: list[str]) -> int:
-    from sunlab.zones import birth, zoneadmd
+    from sunlab.zones import zoneadmd
+    from sunlab.zones.boot import birth
     from sunlab.zones.login import Login
     login = Login(given.get("l", "root"), " ".join(command) if command else None, os.environ.get("TERM", "dumb"),
                   "S" in given)
@@ -103,7 +104,8 @@ def say(given: dict[str, str], text: str, where: int = 1) -> None:
 def at_console(zone: str, given: dict[str, str]) -> int:
     import _socket
 
-    from sunlab.zones import calls, console, terminal
+    from sunlab.zones import calls, terminal
+    from sunlab.zones.boot import console
     if not os.isatty(0):
         return fail("failed to get user terminal settings: Inappropriate ioctl for device")
     calls.ensure(zone)

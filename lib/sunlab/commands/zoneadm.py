@@ -72,8 +72,9 @@ def main(argv: list[str]) -> int:
 
 def act(zone: Zone, verb: str, words: list[str]) -> int:
     from sunlab.zones import changes
-    from sunlab.zones.changes import Misused, Refused
-    from sunlab.zones.environment import NoRoot
+    from sunlab.zones.changes import Misused
+    from sunlab.zones.install.brandhooks import Refused
+    from sunlab.zones.install.environment import NoRoot
     if verb == "apply":
         sys.stderr.write(f"sunlab: zoneadm {verb}: not modelled in this lab\n")
         return 1

@@ -6,9 +6,9 @@ import sys
 
 from sunlab.net.columns import Usage, options
 from sunlab.zones import registry
-from sunlab.zones.editing import Leave, Wrong
-from sunlab.zones.language import VERBS, SyntaxWrong, statement, words_of
-from sunlab.zones.session import Session
+from sunlab.zones.editor.editing import Leave, Wrong
+from sunlab.zones.editor.language import VERBS, SyntaxWrong, statement, words_of
+from sunlab.zones.editor.session import Session
 
 USAGE = ("usage:\tzonecfg help\n\tzonecfg -z <zone>\t\t\t(interactive)\n\tzonecfg -z <zone> <command>\n"
          "\tzonecfg -z <zone> -f <command-file>\n")
@@ -62,7 +62,7 @@ class Reader:
                 self.failed = self.failed or wrong.counts
 
     def lines(self, text: str) -> None:
-        for line in text.splitlines():
+        for line in text.rstrip("\n").split("\n"):      # a carriage return is part of a word (zonecfg_lex.l)
             if self.session.leaving or self.failed and self.file and not self.session.interactive:
                 return
             self.feed(line)
@@ -131,7 +131,7 @@ def from_file(zone: str, name: str) -> int:
         reader.finish()
         return int(reader.failed)
     try:
-        with open(name) as file:
+        with open(name, newline="") as file:
             text = file.read()
     except IsADirectoryError:
         sys.stderr.write(f"{name} is not a regular file.\n")

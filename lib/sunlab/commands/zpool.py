@@ -6,7 +6,8 @@ import posix
 import sys
 
 from sunlab import platform
-from sunlab.storage import devices, mounts, multihost, words
+from sunlab.fs import table
+from sunlab.storage import devices, mounts, multihost, shares, words
 
 REAL = "/usr/lib/sunlab/zfs-fuse/zpool"
 UMOUNT = "/bin/umount"
@@ -103,6 +104,8 @@ def import_one(name: str, rest: list[str], passed: list[str], found: dict[str, l
     pool = (rest or [record.get("pool", name)])[0]
     if "N" in found:
         unmount([pool])
+    else:
+        shares.share_pool(pool)
     if record.get("multihost") == "on":
         where = disks_of(pool)
         multihost.mark(pool, record["guid"], True, False, where)
@@ -180,16 +183,17 @@ def leave(argv: list[str]) -> int:
 
 def unmount(pools: list[str]) -> tuple[str, str] | None:
     """Unmount all of the pools and wait until zfs-fuse knows; the pool and place that are in use."""
-    with open("/proc/mounts", encoding="utf-8") as file:
-        rows = [line.split() for line in file]
-    # zfs-fuse mounts tank as /tank, whatever its mountpoint: what is mounted is told by the kernel's source field
-    mine = [(pool, row[1]) for row in rows for pool in pools if row[0].lstrip("/").partition("/")[0] == pool]
+    mounted = table.read()
+    mine = [(pool, one) for one in mounted for pool in pools if one.kind == "zfs" and one.special.split("/")[0] == pool]
     if not mine:
         return None
+    shown_elsewhere = {one.device for one in mounted if one.kind == "lofs" and one.place not in table.OWN}
+    shown_elsewhere |= table.in_zones()
+    shares.unshare([one.point for _, one in mine])
     served = mounts.Served()
-    for pool, place in reversed(mine):
-        if run(place, program=UMOUNT).status:
-            return pool, place
+    for pool, one in reversed(mine):
+        if one.device in shown_elsewhere or run(one.place, program=UMOUNT).status:
+            return pool, one.point
     served.await_fewer(len(mine))
     return None
 
@@ -221,7 +225,11 @@ def list_(argv: list[str]) -> int:
     if not done.out and not done.err and not pools:
         sys.stdout.write("no pools available\n")
         return 0
-    rows = [values(dict(zip(asked, line.split("\t"))), columns, "p" in found) for line in done.out.splitlines()]
+    known = [dict(zip(asked, line.split("\t"))) for line in done.out.splitlines()]
+    if here.tells_suspended and "health" in asked:
+        waiting = words.suspended(run("status", "-x").out)
+        known = [{**one, "health": "SUSPENDED"} if one["name"] in waiting else one for one in known]
+    rows = [values(one, columns, "p" in found) for one in known]
     done.out = words.table(columns, rows, "H" in found) if rows else ""
     return done.tell()
 
@@ -290,7 +298,8 @@ def show_properties(fields: list[str], rows: list[dict[str, str]], scripted: boo
 
 def status(argv: list[str]) -> int:
     done = run("status", *argv)
-    done.out = words.status(done.out)
+    here = platform.here()
+    done.out = words.status(done.out, here.messages, here.tells_suspended)
     return done.tell()
 
 
@@ -320,6 +329,8 @@ def set_(argv: list[str]) -> int:
 
 def with_devices(argv: list[str]) -> Done:
     done = run(argv[0], *devices.whole(argv[1:]))
+    if not done.status and argv[0] in ("create", "add", "attach", "replace"):
+        devices.relabel(argv[1:])
     done.out, done.err = devices.told(done.out, argv), devices.told(done.err, argv)
     return done
 

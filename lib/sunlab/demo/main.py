@@ -13,9 +13,10 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any, List, Optional, Tuple
 
-from sunlab.demo import shop
+from sunlab.demo import TEXT, add_options, console, shop
 from sunlab.demo.report import Report
 from sunlab.demo.shop import ADDRESSES, MOUNTS, NODES, PORTS, DemoFailed
+from sunlab.image import INSTALLED
 from sunlab.lab import Lab, LabError
 from sunlab.measure import answers
 from sunlab.measure.observer import Observer
@@ -59,7 +60,7 @@ class Demo:
         say("a client polls both addresses every 10 ms; every fifth poll is a write")
         services = [f"{group}={ADDRESSES[group]}:{PORTS[group]}" for group in ADDRESSES]
         self.client = self.lab.popen("client", [sys.executable, "-m", "sunlab.measure.poller", "--out",
-                                                str(self.polls), *services])
+                                                str(self.polls), *services], cwd="/")
         shop.wait_for("first answers", lambda: all(self.answered_since(group, 0.0) for group in ADDRESSES), 30)
         self.observer.start()
         time.sleep(SETTLE_S)
@@ -174,41 +175,41 @@ class Demo:
         self.report.lost_writes = lost
 
 
-def arguments(words: Optional[List[str]]) -> argparse.Namespace:
-    parser = argparse.ArgumentParser(
-        prog="bin/demo", description="A three-host cluster fails over before your eyes, on this machine.",
-        epilog="example: bin/demo --json out.json")
-    parser.add_argument("--json", metavar="FILE", help="write what was measured as data")
-    parser.add_argument("--keep", action="store_true", help="leave the lab running (see: sunlab status demo)")
-    return parser.parse_args(words)
-
-
 def main(words: Optional[List[str]] = None) -> int:
-    options = arguments(words)
+    parser = argparse.ArgumentParser(prog="bin/demo", description=TEXT, epilog="example: bin/demo --json out.json")
+    add_options(parser)
+    return play(parser.parse_args(words))
+
+
+def play(options: argparse.Namespace) -> int:
     folder = Path(tempfile.mkdtemp(prefix="sundog-demo-"))
     say("building a lab of three hosts")
     try:
-        lab = Lab.up(shop.lay_out(folder))
+        file = shop.lay_out(folder)
+        lab = Lab.up(console.with_office(file, "10.77.0.9/24") if options.console else file)
     except (LabError, OSError) as problem:
         shutil.rmtree(folder)
         print(f"demo: {problem}", file=sys.stderr)
         return 3
-    demo = Demo(lab, folder)
+    demo, invitation = Demo(lab, folder), ""
     try:
         for node in NODES:
             lab.wait_booted(node, 60)
         demo.run()
+        if options.console:
+            say("starting the console on a fourth host, outside the cluster")
+            invitation = console.open_for_play(lab, "10.77.0.9")
     except (DemoFailed, LabError, subprocess.TimeoutExpired) as problem:
         demo.report.problems.append(str(problem))
     finally:
-        if options.keep:
-            say("the lab is left running; end it with: bin/sunlab down demo")
+        if options.keep or invitation:
+            say(f"the lab is left running; end it with: {'' if INSTALLED else 'bin/'}sunlab down demo")
         else:
             lab.down()
             shutil.rmtree(folder)
     if options.json:
         Path(options.json).write_text(demo.report.json(), encoding="utf-8")
-    print("\n".join(demo.report.lines()))
+    print("\n".join(demo.report.lines()) + invitation)
     faults = demo.report.faults()
     for fault in faults:
         print(f"demo: {fault}", file=sys.stderr)

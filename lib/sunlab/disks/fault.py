@@ -3,14 +3,17 @@ from __future__ import annotations
 
 import math
 
-FORM = "slow MILLISECONDS, hang, fail or ok"
+FORM = "slow MILLISECONDS, hang, fail, volatile, lose or ok"
 
 
 class Fault:
-    """`delay_s`: how long a request waits (inf: until healed); `fails`: it then ends with EIO."""
+    """`delay_s`: how long a request waits (inf: until healed); `fails`: it then ends with EIO.
 
-    def __init__(self, delay_s: float = 0.0, fails: bool = False) -> None:
-        self.delay_s, self.fails = delay_s, fails
+    `volatile`: what is written stays in the disk's cache until it is flushed; `loses`: the cache is empty now.
+    """
+
+    def __init__(self, delay_s: float = 0.0, fails: bool = False, volatile: bool = False, loses: bool = False) -> None:
+        self.delay_s, self.fails, self.volatile, self.loses = delay_s, fails, volatile, loses
 
     @property
     def hangs(self) -> bool:
@@ -18,11 +21,12 @@ class Fault:
 
 
 OK = Fault()
-NAMED = {"ok": OK, "hang": Fault(math.inf), "fail": Fault(fails=True)}
+NAMED = {"ok": OK, "hang": Fault(math.inf), "fail": Fault(fails=True),
+         "volatile": Fault(volatile=True), "lose": Fault(loses=True)}
 
 
 def fault_of(text: str) -> Fault:
-    """`slow 200`, `hang`, `fail` or `ok`. Raises ValueError, whose text says what is wrong."""
+    """`slow 200`, or one of NAMED. Raises ValueError, whose text says what is wrong."""
     words = text.split()
     if len(words) == 1 and words[0] in NAMED:
         return NAMED[words[0]]

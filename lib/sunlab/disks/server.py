@@ -32,15 +32,32 @@ PR_SET_NAME = 15
 FLAGS = wire.ASYNC_READ | wire.BIG_WRITES | wire.ASYNC_DIO
 OPENED = struct.pack("<QII", 0, wire.FOPEN_DIRECT_IO | wire.FOPEN_PARALLEL_DIRECT_WRITES, 0)
 ATTRIBUTES_LAST_S = 3600
+#: What a pool keeps free at the start of a disk (vdev_impl.h), and in a block with its own checksum (zio_checksum.h).
+LABELS, SEALED = 4 << 20, struct.pack("<Q", 0x210DA7AB10C7A11)
 MEDIUM = (wire.READ, wire.WRITE, wire.FSYNC)
 
 
 class Disk:
-    """`unit`: where its data is, if that is an array; the image then only tells how large it is."""
+    """`unit`: where its data is, if that is an array; the image then only tells how large it is.
+
+    `cached`: what stood where this node has written since the disk was flushed last, while it is volatile.
+    """
 
     def __init__(self, image: str, fault: Fault = OK, unit: luns.Unit | None = None) -> None:
         self.descriptor = os.open(image, os.O_RDWR | os.O_CLOEXEC)
         self.fault, self.unit = fault, unit
+        self.cached: list[tuple[int, bytes]] = []
+
+    def write(self, data: memoryview, offset: int) -> int:
+        if self.fault.volatile:
+            self.cached.append((offset, os.pread(self.descriptor, len(data), offset)))
+        return os.pwrite(self.descriptor, data, offset)
+
+    def lose(self) -> None:
+        """Its power fails, and comes back."""
+        while self.cached:
+            offset, before = self.cached.pop()
+            os.pwrite(self.descriptor, before, offset)
 
 
 class Waiting:
@@ -170,16 +187,32 @@ class Server:
 
     def become(self, disk: Disk, fault: Fault) -> None:
         """What waits is carried out as the new fault has it."""
+        if fault.loses:
+            disk.lose()
+        elif not fault.volatile:
+            disk.cached.clear()
         disk.fault = fault
         for one in self.waiting:
             if one.disk is disk:
                 one.due = time.monotonic() + fault.delay_s
 
 
+def of_log(request: wire.Request) -> bool:
+    """Does it write a block of ZFS's intent log? zfs-fuse confirms an fsync although that has failed (ZFS waits for
+    the transaction group instead), so it gets to a failing disk, as if only the answer had been lost."""
+    if request.opcode != wire.WRITE:
+        return False
+    _, offset, _, _, _, _, _ = wire.IO.unpack_from(request.body)
+    return offset >= LABELS and SEALED in request.body
+
+
 def carry_out(disk: Disk, mount: wire.Mount, request: wire.Request) -> None:
     """Do what is asked, and answer."""
     if request.opcode == wire.INIT:
         mount.agree(request, FLAGS)
+        return
+    if disk.fault.fails and disk.unit is not None and of_log(request):
+        disk.unit.carry_out(request, lambda body, error: mount.answer(request, error=errno.EIO))
         return
     if request.opcode in MEDIUM and disk.unit is not None and not disk.fault.fails:
         disk.unit.carry_out(request, lambda body, error: mount.answer(request, body, error))
@@ -203,8 +236,10 @@ def outcome(disk: Disk, request: wire.Request) -> bytes:
     """Raises OSError."""
     if request.opcode in MEDIUM:
         if disk.fault.fails:
+            if of_log(request):
+                moved(disk, request)
             raise OSError(errno.EIO, "the lab says so")
-        return moved(disk.descriptor, request)
+        return moved(disk, request)
     if request.opcode in (wire.GETATTR, wire.SETATTR):      # nobody truncates a disk
         return struct.pack("<QII", ATTRIBUTES_LAST_S, 0, 0) + wire.attributes(os.fstat(disk.descriptor), 1)
     if request.opcode == wire.OPEN:
@@ -214,10 +249,12 @@ def outcome(disk: Disk, request: wire.Request) -> bytes:
     raise OSError(errno.ENOSYS, "not an operation of a disk")
 
 
-def moved(descriptor: int, request: wire.Request) -> bytes:
+def moved(disk: Disk, request: wire.Request) -> bytes:
     """Data between the disk and the caller."""
+    descriptor = disk.descriptor
     if request.opcode == wire.FSYNC:
         os.fsync(descriptor)
+        disk.cached.clear()
         return b""
     _, offset, size, _, _, _, _ = wire.IO.unpack_from(request.body)
     if request.opcode == wire.READ:
@@ -226,7 +263,7 @@ def moved(descriptor: int, request: wire.Request) -> bytes:
     if offset >= end:
         raise OSError(errno.ENXIO, "beyond the end of the disk")
     data = memoryview(request.body)[wire.IO.size:wire.IO.size + min(size, end - offset)]
-    return struct.pack("<II", os.pwrite(descriptor, data, offset), 0)
+    return struct.pack("<II", disk.write(data, offset), 0)
 
 
 def listening(place: str) -> socket.socket:

@@ -39,9 +39,9 @@ def rows(text: str, notes: dict[str, str], booted: int) -> list[Mounted]:
     found = []
     for line in text.splitlines():
         before, _, after = line.partition(" - ")
-        number, _, device, root, place, flags = before.split(" ")[:6]
+        number, _, device, _, place, flags = before.split(" ")[:6]
         kind, source = after.split(" ")[:2]
-        known = shown(plain(place), kind, plain(source), root, notes.get(number, ""))
+        known = shown(plain(place), kind, plain(source), notes.get(number, ""))
         if known is None:
             continue
         major, minor = (int(part) for part in device.split(":"))
@@ -53,11 +53,12 @@ def rows(text: str, notes: dict[str, str], booted: int) -> list[Mounted]:
     return found
 
 
-def shown(place: str, kind: str, source: str, root: str, note: str) -> tuple[str, str, str, int] | None:
+def shown(place: str, kind: str, source: str, note: str) -> tuple[str, str, str, int] | None:
     """Special, type, options and time of a mount; None: of the lab's own. Pure."""
     if note:
-        kind, time, options = note.split(" ", 2)
-        return source if kind != "lofs" else root, kind, options, int(time)
+        about, _, special = note.partition("\n")
+        kind, time, options = about.split(" ", 2)
+        return special or source, kind, options, int(time)
     if place in OWN:
         special, kind = OWN[place]
         return special, kind, "", 0
@@ -66,12 +67,12 @@ def shown(place: str, kind: str, source: str, root: str, note: str) -> tuple[str
     return None
 
 
-def note(place: str, kind: str, options: str, now: int) -> None:
-    """Remember what the newest mount there is. Raises OSError."""
+def note(place: str, kind: str, options: str, now: int, special: str = "") -> None:
+    """Remember what the newest mount there is; `special`: what the kernel does not tell. Raises OSError."""
     os.makedirs(NOTES, exist_ok=True)
     number = newest(place)
     with open(f"{NOTES}/{number}.new", "w", encoding="utf-8") as file:
-        file.write(f"{kind} {now} {options}")
+        file.write(f"{kind} {now} {options}" + (f"\n{special}" if special else ""))
     os.replace(f"{NOTES}/{number}.new", f"{NOTES}/{number}")
 
 
@@ -100,6 +101,21 @@ def read() -> list[Mounted]:
                     notes[name] = file.read()
     with open("/proc/self/mountinfo", encoding="utf-8") as file:
         return rows(file.read(), notes, int(os.stat("/proc/1").st_ctime))
+
+
+def in_zones() -> set[int]:
+    """The devices of what running zones have mounted: their roots, and what they see of this node by lofs."""
+    from sunlab.zones import registry
+    found: set[int] = set()
+    for name in registry.index():
+        at = registry.running(name)
+        try:
+            with open(f"/proc/{at.init if at else 0}/mountinfo", encoding="utf-8") as file:
+                numbers = [line.split(" ")[2].split(":") for line in file]
+        except OSError:
+            continue                    # no process yet, or none any more
+        found.update(os.makedev(int(major), int(minor)) for major, minor in numbers)
+    return found
 
 
 def last(mounts: list[Mounted], special: str = "", point: str = "") -> Mounted | None:

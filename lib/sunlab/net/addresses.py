@@ -70,7 +70,8 @@ def create_addr(words: list[str]) -> None:
         raise Usage(CREATE, f"invalid address object name: {name}")
     if kind not in ("static", "dhcp", "addrconf", *(["vrrp"] if system.guesses_address else [])):
         raise Refused(f"Invalid address type {kind}")
-    if kind in ("dhcp", "vrrp") or any(letter in given for letter in "ipwh1"):
+    if kind in ("dhcp", "vrrp") or any(letter in given for letter in "iwh1") \
+            or kind == "static" and "p" in given:
         raise Refused(f"sunlab: create-addr -T {kind}: not modelled in this lab")
     if kind == "static" and "a" not in given or kind == "addrconf" and ("a" in given or "d" in given):
         raise Usage(CREATE, f"Invalid arguments for type {kind}")
@@ -82,17 +83,27 @@ def create_addr(words: list[str]) -> None:
     if not own:
         name = free_name(interface, address, {one.name for one in found})
     ready(interface, present, system.plumbs_for_address)
-    if any(one.name == name for one in found):
+    member = any(interface in group.members for group in groups.read().values())
+    if member and not system.test_addresses:
+        raise Refused("Could not create address: Operation not supported")
+    if kind == "static" and ":" in address and interface != "lo0" and not any(
+            one.interface == interface and ":" in one.address for one in found):
+        # The first logical interface takes the link-local address only (ip_if.c, ip_sioctl_addr).
+        raise Refused("Could not create address: Can't assign requested address")
+    if any(one.name == name for one in [*found, *objects.gone()]):
         raise Refused("Could not create address: Address object already exists")
     if kind == "static" and any(one.address == address and one.state not in ("disabled", "duplicate") for one in found):
         raise Refused("Could not create address: Address already in use")
     # A duplicate is a soft error: the command succeeds and the object says so (IPADM_DAD_FOUND).
-    one = Address(name, address, prefix, "down", kind)
+    one = Address(name, address, prefix, "down", kind, deprecated=member)
     if "d" not in given:
         one.state = objects.put_up(one, present)
     objects.remember(one)
     if "t" not in given:
         persistent.put_address(name, kind, one.cidr, "d" not in given)
+    from sunlab.net import profile
+    if profile.active() != "DefaultFixed":
+        delete_addr([name])             # nwamd sees it come, and does not know it
     if not own:
         sys.stdout.write(f"{name}\n")
 
@@ -133,7 +144,7 @@ def read_address(text: str) -> tuple[str, int]:
 
 
 def the_object(text: str, name: str, present: dict[str, netlink.Link]) -> Address:
-    for one in objects.all_addresses(present):
+    for one in [*objects.all_addresses(present), *objects.gone()]:
         if one.name == name and not name.endswith("/?"):
             return one
     raise Refused(f"{text}: Object not found")
@@ -147,11 +158,19 @@ def delete_addr(words: list[str]) -> None:
     one = the_object("could not delete address", names[0], present)
     if "r" in given:
         raise Refused("could not delete address: Operation not supported")      # there is no lease to release
-    if one.state not in ("duplicate", "disabled", "down"):
+    if one.state not in ("duplicate", "disabled", "down", objects.GONE):
         objects.put_down(one, present)
     objects.forget(one.name)
+    in_zone(one.address, "")
     if one.up_at_boot is not None:
         persistent.drop("addr", one.name)
+
+
+def in_zone(address: str, zone: str) -> None:
+    """The address is that zone's from now on; "" gives it back."""
+    from sunlab.net import apart  # here: few addresses are in a zone
+    if zone or address in apart.read():
+        apart.place(zone, address)
 
 
 def chosen(words: list[str], verb: str, text: str, only_temporary: bool = False) -> tuple[bool, Address]:
@@ -180,6 +199,8 @@ def mark(words: list[str], up: bool) -> None:
     else:
         one.state = "ok"
     objects.remember(one)
+    if up and one.state == "duplicate":
+        raise Refused(f"{text}: Duplicate address detected")
     if not temporary:
         persistent.put_address(one.name, one.kind, one.cidr, up, one.deprecated_at_boot)
 
@@ -227,6 +248,8 @@ def refresh_addr(words: list[str]) -> None:
         objects.put_down(one, present)
         one.state = objects.put_up(one, present)
         objects.remember(one)
+        if one.state == "duplicate":
+            raise Refused("could not refresh address Duplicate address detected")
 
 
 def tree() -> None:

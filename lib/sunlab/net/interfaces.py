@@ -25,7 +25,7 @@ class Interface:
 def plumbed(present: dict[str, netlink.Link]) -> list[str]:
     """The links with an IP interface: those that are up, and those that were not deleted."""
     return [name for name in present if not os.path.exists(f"{UNPLUMBED}/{name}")
-            and (present[name].kind != vnic.KIND or present[name].up)]
+            and present[name].kind != vnic.STUB and (present[name].kind != vnic.KIND or present[name].up)]
 
 
 def exists(name: str, present: dict[str, netlink.Link]) -> bool:

@@ -12,7 +12,7 @@ GETLINK, NEWLINK, DELLINK, NEWADDR, DELADDR, GETADDR = 18, 16, 17, 20, 21, 22
 REQUEST, ACK, EXCL, CREATE, DUMP = 1, 4, 0x200, 0x400, 0x300
 ERROR, DONE = 2, 3
 IFF_UP, IFF_RUNNING = 1, 0x40
-LINK_GROUP = 1               # RTMGRP_LINK
+LINK_GROUP, ADDRESS_GROUPS = 0x1, 0x110      # RTMGRP_LINK, RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR
 IFA_ADDRESS, IFA_LOCAL, IFA_CACHEINFO, IFA_FLAGS = 1, 2, 6, 8
 FOREVER = 0xFFFFFFFF        # a lifetime
 IFLA_ADDRESS, IFLA_IFNAME, IFLA_MTU, IFLA_LINK, IFLA_LINKINFO, IFLA_NET_NS_FD = 1, 3, 4, 5, 18, 28
@@ -90,14 +90,15 @@ def _ask(kind: int, flags: int, body: bytes) -> list[bytes]:
         kernel.close()
 
 
+def read_link(body: bytes) -> Link:
+    index, flags = unpack_from("iI", body, 4)
+    values = attributes(body, 16)
+    about = attributes(values.get(IFLA_LINKINFO, b""), 0)
+    return Link(index, flags, values, about.get(KIND, b"").rstrip(b"\0").decode())
+
+
 def links() -> list[Link]:
-    found = []
-    for body in _ask(GETLINK, DUMP, pack("BBHiII", 0, 0, 0, 0, 0, 0)):
-        index, flags = unpack_from("iI", body, 4)
-        values = attributes(body, 16)
-        about = attributes(values.get(IFLA_LINKINFO, b""), 0)
-        found.append(Link(index, flags, values, about.get(KIND, b"").rstrip(b"\0").decode()))
-    return found
+    return [read_link(body) for body in _ask(GETLINK, DUMP, pack("BBHiII", 0, 0, 0, 0, 0, 0))]
 
 
 def addresses() -> list[Held]:
@@ -151,15 +152,36 @@ def add_macvlan(name: str, over: int, mac: bytes, namespace: int = -1) -> None:
     _ask(NEWLINK, ACK | CREATE | EXCL, body + attribute(IFLA_LINKINFO, about))
 
 
+def add_bridge(name: str) -> None:
+    """A switch of its own, with nothing plugged in. Raises KernelRefused."""
+    body = pack("BBHiII", 0, 0, 0, 0, IFF_UP, IFF_UP) + attribute(IFLA_IFNAME, name.encode() + b"\0")
+    _ask(NEWLINK, ACK | CREATE | EXCL, body + attribute(IFLA_LINKINFO, attribute(KIND, b"bridge")))
+
+
 def delete_link(index: int) -> None:
     _ask(DELLINK, ACK, pack("BBHiII", 0, 0, 0, index, 0, 0))
 
 
+def events(groups: int) -> _socket.socket:
+    """A socket on which the kernel says what changes in this namespace, of those groups."""
+    kernel = _socket.socket(_socket.AF_NETLINK, _socket.SOCK_RAW | _socket.SOCK_CLOEXEC, 0)
+    kernel.bind((0, groups))
+    return kernel
+
+
 def link_events() -> _socket.socket:
     """A socket that becomes readable whenever a link of this namespace changes; what it says is not kept."""
-    kernel = _socket.socket(_socket.AF_NETLINK, _socket.SOCK_RAW | _socket.SOCK_CLOEXEC, 0)
-    kernel.bind((0, LINK_GROUP))
-    return kernel
+    return events(LINK_GROUP)
+
+
+def messages(heard: bytes) -> list[tuple[int, bytes]]:
+    """The kind and the body of each."""
+    found, at = [], 0
+    while at + 16 <= len(heard):
+        size, kind = unpack_from("IH", heard, at)
+        found.append((kind, heard[at + 16:at + size]))
+        at += (size + 3) & ~3
+    return found
 
 
 def rename(index: int, name: str) -> None:

@@ -13,6 +13,8 @@ STATE = "/var/run/ipadm"
 LINK_LOCAL = "fe80:"
 #: In a zone: the first address of an interface is the one that it was configured with from the global zone.
 ZONE = "/run/zonename"
+#: The state of a name whose address went with its zone: ipmgmtd keeps it until somebody deletes it.
+GONE = "gone"
 
 
 class Address:
@@ -103,7 +105,7 @@ def all_addresses(present: dict[str, Link]) -> list[Address]:
     """Those with a name and those that only the kernel has, by interface."""
     by_index = {link.index: name for name, link in present.items()}
     here = {(by_index[held.index], held.address): held for held in netlink.addresses()}
-    named, known, above = _named(), persistent.addresses(), groups.read()
+    named, known, above = [one for one in _named() if one.state != GONE], persistent.addresses(), groups.read()
     active = {one.name for one in named}
     found = [Address(name, entry.address, entry.prefix, "ok", entry.kind, entry.deprecated)
              for name, entry in known.items() if name not in active] + named
@@ -127,6 +129,11 @@ def all_addresses(present: dict[str, Link]) -> list[Address]:
                              state_of(held, present[interface])))
     order = {name: number for number, name in enumerate(present)}
     return sorted(found, key=lambda one: order.get(one.interface, len(order)))
+
+
+def gone() -> list[Address]:
+    """The names without an address."""
+    return [one for one in _named() if one.state == GONE]
 
 
 def _link_local(one: Address, here: dict[tuple[str, str], netlink.Held], present: dict[str, Link]) -> None:

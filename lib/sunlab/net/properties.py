@@ -3,13 +3,14 @@ from __future__ import annotations
 
 from sunlab.net import groups, interfaces, multipath, objects, persistent
 from sunlab.net.columns import Refused, Usage, options, show
+from sunlab.net.netlink import Link
 from sunlab.net.objects import Address
 
 COLUMNS = {"ADDROBJ": 18, "PROPERTY": 11, "PERM": 5, "CURRENT": 16, "PERSISTENT": 16, "DEFAULT": 16, "POSSIBLE": 15}
 IF_COLUMNS = {"IFNAME": 12, "PROPERTY": 16, "PROTO": 6, "PERM": 5, "CURRENT": 11, "PERSISTENT": 11, "DEFAULT": 11,
               "POSSIBLE": 16}
 KNOWN = ("broadcast", "deprecated", "prefixlen", "private", "transmit", "zone")
-MODELLED = ("broadcast", "deprecated", "prefixlen")
+MODELLED = ("broadcast", "deprecated", "prefixlen", "zone")
 
 
 def broadcast(one: Address) -> str:
@@ -23,11 +24,13 @@ def broadcast(one: Address) -> str:
 def row(one: Address, name: str) -> dict[str, str]:
     kept = one.up_at_boot is not None
     longest = 128 if ":" in one.address else 32
+    from sunlab.net import apart
     values = {
         "broadcast": ("r-", broadcast(one), "", broadcast(one), ""),
         "deprecated": ("rw", "on" if one.deprecated else "off",
                        ("on" if one.deprecated_at_boot else "off") if kept else "", "off", "on,off"),
         "prefixlen": ("rw", str(one.prefix), str(one.prefix) if kept else "", "", f"1-{longest}"),
+        "zone": ("rw", apart.read().get(one.address, "global"), "", "global", ""),
     }
     perm, current, at_boot, default, possible = values[name]
     if one.state == "disabled":
@@ -77,7 +80,7 @@ def reset_addrprop(words: list[str]) -> None:
         raise Usage("reset-addrprop [-t] -p <prop> <addrobj>")
     if name == "prefixlen":
         raise Refused("reset-addrprop: prefixlen: Operation not supported")
-    assign("reset-addrprop", names[0], name, "off", "t" in given)
+    assign("reset-addrprop", names[0], name, "global" if name == "zone" else "off", "t" in given)
 
 
 def assign(verb: str, object_name: str, name: str, value: str, temporary: bool) -> None:
@@ -92,6 +95,9 @@ def assign(verb: str, object_name: str, name: str, value: str, temporary: bool) 
         raise Refused(f"{verb}: {name}: Operation not supported on disabled object")
     if not temporary and one.up_at_boot is None:
         raise Refused(f"{verb}: {name}: Persistent operation on temporary object")
+    if name == "zone":
+        into_zone(f"{verb}: {name}", one, value, temporary, present)
+        return
     was = one.state
     if was not in ("down", "duplicate"):
         objects.put_down(one, present)
@@ -100,6 +106,20 @@ def assign(verb: str, object_name: str, name: str, value: str, temporary: bool) 
     objects.remember(one)
     if not temporary:
         persistent.put_address(one.name, one.kind, one.cidr, bool(one.up_at_boot), one.deprecated)
+
+
+def into_zone(text: str, one: Address, zone: str, temporary: bool, present: dict[str, Link]) -> None:
+    """i_ipadm_set_zone of libipadm; ip_sioctl_slifzone of the kernel: never the first address (ipif_id 0)."""
+    from sunlab.net import apart
+    if not temporary:
+        raise Refused(f"{text}: Operation not supported")
+    if zone != "global" and not apart.is_up(zone):
+        raise Refused(f"{text}: Invalid argument provided")
+    beside = [other for other in objects.all_addresses(present) if other.interface == one.interface
+              and ":" not in other.address and other.state != "disabled"]
+    if zone != "global" and ":" not in one.address and beside[0].name == one.name:
+        raise Refused(f"{text}: Operation not supported")
+    apart.place("" if zone == "global" else zone, one.address)
 
 
 def set_value(one: Address, text: str, name: str, value: str) -> None:

@@ -6,6 +6,8 @@ import os
 from sunlab.net import netlink, objects
 
 KIND = "macvlan"
+#: An etherstub: a switch within the host, for VNICs to be over. It can have no IP interface.
+STUB = "bridge"
 #: How Solaris begins the MAC addresses that it makes up.
 SOLARIS = b"\x02\x08\x20"
 

@@ -14,7 +14,12 @@ class Database(NamedTuple):
 
 
 def matches(pattern: str, name: str) -> bool:
-    """Does holding `pattern` give `name`? A `*` counts at the end only, and gives no right to grant (chkauthattr)."""
+    """Does holding `pattern` give `name`? A `*` counts at the end only, and gives no right to grant (chkauthattr).
+
+    A pattern without `/OBJECT` holds for every object.
+    """
+    if "/" not in pattern:
+        name = name.partition("/")[0]
     if not pattern.endswith("*"):
         return pattern == name
     return name.startswith(pattern[:-1]) and name.rpartition(".")[2] != "grant"

@@ -4,21 +4,21 @@ A restarter asks at the door for `restarter` with its own FMRI, and keeps the co
 Out: {"event": …, "fmri": …, "enabled": …, "state": …, "detail": …}. In: {"fmri": …, "state": …, "next": …, "aux": …}.
 """
 import json
-from typing import TYPE_CHECKING, Dict
+from typing import TYPE_CHECKING, Callable, Dict
 
-from sunlab.smf.fmri import parse
-from sunlab.smf.orders import Bound, Reported, Tell, Unbound
+from sunlab.smf.configd.fmri import parse
+from sunlab.smf.restarter.orders import Bound, Reported, Tell, Unbound
 
 if TYPE_CHECKING:
-    from sunlab.smf.door import Request
-    from sunlab.smf.startd import Startd
+    from sunlab.smf.interface import Startd
+    from sunlab.smf.request import Request
 
 STATES = ("uninitialized", "disabled", "offline", "online", "degraded", "maintenance")
 
 
 class Bindings:
-    def __init__(self, startd: "Startd") -> None:
-        self.startd = startd
+    def __init__(self, startd: "Startd", send: Callable[[int, bytes], None]) -> None:
+        self.startd, self.send = startd, send
         self.at: Dict[int, str] = {}        # descriptor -> the restarter's FMRI
 
     def bind(self, descriptor: int, request: "Request") -> bool:
@@ -49,4 +49,4 @@ class Bindings:
                            "detail": order.detail}) + "\n"
         for descriptor, restarter in list(self.at.items()):
             if restarter == order.restarter:
-                self.startd.door.send(descriptor, line.encode())
+                self.send(descriptor, line.encode())

@@ -2,11 +2,11 @@
 from typing import TYPE_CHECKING
 
 from sunlab.smf import milestone
-from sunlab.smf.fmri import MASTER
+from sunlab.smf.configd.fmri import MASTER
 
 if TYPE_CHECKING:
-    from sunlab.smf.door import Reply, Request
-    from sunlab.smf.startd import Startd
+    from sunlab.smf.interface import Startd
+    from sunlab.smf.request import Reply, Request
 
 #: Run levels that end this boot, and what then happens.
 ENDS = {"0": "halt", "5": "power off", "6": "reboot"}

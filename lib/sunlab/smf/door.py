@@ -8,52 +8,16 @@ import os
 import select
 import socket
 import struct
-from typing import TYPE_CHECKING, Callable, Dict, List, NamedTuple, Optional
+from typing import TYPE_CHECKING, Dict, Optional
 
 from sunlab.smf.bindings import Bindings
-from sunlab.smf.fmri import Fmri
+from sunlab.smf.configd.fmri import Fmri
+from sunlab.smf.request import Reply, Request, Waiting
 
 if TYPE_CHECKING:
-    from sunlab.smf.properties import Group
-    from sunlab.smf.repository import Entity
-    from sunlab.smf.startd import Startd
+    from sunlab.smf.interface import Startd
 
 LONGEST = 8 << 20       # bytes of a request
-
-
-class Request(NamedTuple):
-    command: str
-    args: List[str]
-    folder: str
-    terminal: bool
-    input: str
-    uid: int
-
-
-class Waiting(NamedTuple):
-    """An answer that is held until a group is written or gone (svcprop -w); groups are never changed in place."""
-    entity: "Entity"
-    group: str
-    seen: "Group"
-    answer: "Callable[[Reply], int]"
-
-    def over(self, startd: "Startd") -> bool:
-        there = startd.repository.find(self.entity.fmri) is self.entity
-        return not there or self.entity.groups.get(self.group) is not self.seen
-
-
-class Reply:
-    """What a command prints and exits with."""
-
-    def __init__(self) -> None:
-        self.lines: List[str] = []
-        self.waiting: Optional[Waiting] = None
-
-    def out(self, text: str) -> None:
-        self.lines.append(json.dumps({"out": text + "\n"}))
-
-    def err(self, text: str) -> None:
-        self.lines.append(json.dumps({"err": text + "\n"}))
 
 
 class Door:
@@ -64,7 +28,7 @@ class Door:
         self.callers: Dict[int, socket.socket] = {}
         self.heard: Dict[int, bytes] = {}
         self.held: Dict[int, Waiting] = {}
-        self.bindings = Bindings(startd)
+        self.bindings = Bindings(startd, self.send)
 
     def open(self) -> None:
         if os.path.exists(self.path):
@@ -189,19 +153,19 @@ class Door:
 def serve(startd: "Startd", request: Request, reply: Reply) -> int:
     """Carry out one command; returns its exit status. The modules are imported when first asked for."""
     if request.command == "svcs":
-        from sunlab.smf import svcs
+        from sunlab.smf.tools import svcs
         return svcs.run(startd, request, reply)
     if request.command == "svcadm":
-        from sunlab.smf import svcadm
+        from sunlab.smf.tools import svcadm
         return svcadm.run(startd, request, reply)
     if request.command == "svcprop":
-        from sunlab.smf import svcprop
+        from sunlab.smf.tools import svcprop
         return svcprop.run(startd, request, reply)
     if request.command == "svccfg":
-        from sunlab.smf import svccfg
+        from sunlab.smf.editor import svccfg
         return svccfg.run(startd, request, reply)
     if request.command == "svcadm-synch":
-        from sunlab.smf import synch
+        from sunlab.smf.tools import synch
         return synch.run(startd, request, reply)
     if request.command == "init":
         from sunlab.smf import comedown

@@ -1,15 +1,15 @@
 """Milestones: what a boot or `svcadm milestone` leaves enabled (smf(7), startd/graph.c dgraph_set_milestone)."""
 from typing import TYPE_CHECKING, Collection, List, Optional, Set
 
-from sunlab.smf import spec
-from sunlab.smf.fmri import GOALS, MASTER, parse
-from sunlab.smf.graph import RUNNING, Graph, Vertex
-from sunlab.smf.orders import Enabled
-from sunlab.smf.properties import Group, Prop, first
-from sunlab.smf.repository import Instance, Repository
+from sunlab.smf.configd.fmri import GOALS, MASTER, parse
+from sunlab.smf.configd.properties import Group, Prop, first
+from sunlab.smf.configd.repository import Instance, Repository
+from sunlab.smf.restarter import spec
+from sunlab.smf.restarter.graph import RUNNING, Graph, Vertex
+from sunlab.smf.restarter.orders import Enabled
 
 if TYPE_CHECKING:
-    from sunlab.smf.startd import Startd
+    from sunlab.smf.interface import Startd
 
 NAMES = ("all", "none", "svc:/milestone/single-user:default", "svc:/milestone/multi-user:default",
          "svc:/milestone/multi-user-server:default")

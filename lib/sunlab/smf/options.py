@@ -2,11 +2,11 @@
 import getopt
 from typing import TYPE_CHECKING, Callable, Dict, List, Optional, Tuple
 
-from sunlab.smf.fmri import is_glob, matches, parse
-from sunlab.smf.repository import Instance, Repository
+from sunlab.smf.configd.fmri import is_glob, matches, parse
+from sunlab.smf.configd.repository import Instance, Repository
 
 if TYPE_CHECKING:
-    from sunlab.smf.door import Reply
+    from sunlab.smf.request import Reply
 
 
 class Usage(Exception):

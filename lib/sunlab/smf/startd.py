@@ -8,13 +8,17 @@ from collections import deque
 from typing import TYPE_CHECKING, Callable, Deque, Dict, Iterable, List, Optional, Set, Tuple
 
 from sunlab import platform
-from sunlab.smf import milestone, notices, spec, throttle
-from sunlab.smf.contracts import CORE_SIGNALS, Contracts
+from sunlab.smf import milestone
+from sunlab.smf.configd.fmri import Fmri, log_name
+from sunlab.smf.configd.properties import Group, Prop
+from sunlab.smf.configd.repository import fingerprint
+from sunlab.smf.configd.store import Store
 from sunlab.smf.door import Door
-from sunlab.smf.fmri import Fmri, log_name
-from sunlab.smf.machine import Machine
-from sunlab.smf.methods import Methods, Paths
-from sunlab.smf.orders import (
+from sunlab.smf.restarter import notices, spec, throttle
+from sunlab.smf.restarter.contracts import CORE_SIGNALS, Contracts
+from sunlab.smf.restarter.machine import Machine
+from sunlab.smf.restarter.methods import Methods, Paths
+from sunlab.smf.restarter.orders import (
     Abandon,
     Broken,
     Configured,
@@ -32,9 +36,6 @@ from sunlab.smf.orders import (
     Tell,
     Woken,
 )
-from sunlab.smf.properties import Group, Prop
-from sunlab.smf.repository import fingerprint
-from sunlab.smf.store import Store
 
 if TYPE_CHECKING:
     from sunlab.smf.comedown import ComingDown
@@ -93,7 +94,7 @@ class Startd:
         if self.repository.manifests.get(path) == print_of:
             return
         # Not at the top: a zone that has nothing new to import comes up sooner without.
-        from sunlab.smf import manifest, upgrade
+        from sunlab.smf.configd import manifest, upgrade
         try:
             done = upgrade.apply(self.repository, manifest.read(text, path), path)
         except manifest.ManifestInvalid as wrong:
@@ -250,20 +251,27 @@ class Startd:
                 return
             if dead is None:
                 return
-            contract = self.contracts.of(dead.si_pid)
+            contract, group = self.contracts.of(dead.si_pid), os.getpgid(dead.si_pid)
             os.waitpid(dead.si_pid, 0)
             killed = dead.si_code != os.CLD_EXITED
             self.methods.exited(dead.si_pid, 0 if killed else dead.si_status, dead.si_status if killed else 0)
             if contract is not None:
                 if killed:
-                    self.fault(contract, "core" if dead.si_status in CORE_SIGNALS else "signal")
+                    self.fault(contract, "core" if dead.si_status in CORE_SIGNALS else "signal", group)
                 self.look_at(contract)
 
-    def fault(self, contract: int, kind: str) -> None:
-        """A member was killed by a signal: an event for the service, unless a method in hand did it."""
+    def fault(self, contract: int, kind: str, group: int) -> None:
+        """A member was killed by a signal: an event for the service, unless a method in hand did it.
+
+        For a child service it is the end of the member's process group (CT_PR_PGRPONLY; method.c, process.c).
+        """
         for fmri, primary in self.methods.primary.items():
-            if primary == contract and fmri not in self.methods.running and fmri not in self.methods.children.values():
+            if primary != contract or fmri in self.methods.running:
+                continue
+            if fmri not in self.methods.children.values():
                 self.queue.append(Fault(fmri, kind))
+            elif kind in self.machine.units[fmri].spec.events:
+                self.contracts.kill_group(contract, group)
 
     def emptying(self, contract: int) -> None:
         """The kernel says that something changed. How the last one died is told by reaping it, a moment later."""

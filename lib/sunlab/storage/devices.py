@@ -2,14 +2,24 @@
 from __future__ import annotations
 
 import os
+import re
 
 DISKS = "/dev/dsk"
 COMMANDS = ("create", "add", "attach", "detach", "remove", "replace", "split", "online", "offline", "clear")
 
 
 def whole(words: list[str]) -> list[str]:
-    """The words with the path in place of each short name of a disk, such as c0t1d0s0."""
-    return [f"{DISKS}/{word}" if _is_disk(word) else word for word in words]
+    """The words with the path in place of each short name of a disk, such as c0t1d0s0; of c0t1d0 it is slice 0."""
+    return [f"{DISKS}/{word}" if _is_disk(word) else f"{DISKS}/{word}s0" if _is_disk(f"{word}s0") else word
+            for word in words]
+
+
+def relabel(words: list[str]) -> None:
+    """A pool on a whole disk has given it a label with no other slice (libzfs_pool.c, zpool_label_disk)."""
+    for word in words:
+        for name in os.listdir(DISKS) if _is_disk(f"{word}s0") else ():
+            if re.fullmatch(rf"{re.escape(word)}s[1-9]\d*", name):
+                os.truncate(f"{DISKS}/{name}", 0)
 
 
 def told(text: str, words: list[str]) -> str:

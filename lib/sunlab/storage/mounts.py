@@ -5,7 +5,7 @@ import os
 import time
 
 PAUSE_S = 0.002
-WITHIN_S = 2.0
+WITHIN_S = 60.0         # it writes what is not on the disks yet: a slow one takes its time, one that hangs all of it
 
 
 class Served:
@@ -27,9 +27,9 @@ class Served:
             return 0
         return found
 
-    def await_fewer(self, gone: int) -> None:
-        """Until it has let go of so many; it has then written all of them (2 s at most)."""
-        deadline = time.monotonic() + WITHIN_S
+    def await_fewer(self, gone: int, within_s: float = WITHIN_S) -> None:
+        """Until it has let go of so many; it has then written all of them."""
+        deadline = time.monotonic() + within_s
         while self.count() > self.before - gone and time.monotonic() < deadline:
             time.sleep(PAUSE_S)
 

@@ -64,8 +64,20 @@ def devices(text: str) -> str:
     return "".join(lines)
 
 
-def status(text: str) -> str:
-    return devices(text).replace("\n scrub: ", "\n  scan: ")
+def status(text: str, base: str, tells_suspended: bool) -> str:
+    blocks = devices(text).replace("\n scrub: ", "\n  scan: ").replace(MESSAGES, base).split("  pool: ")
+    return "  pool: ".join("\n".join(" state: SUSPENDED" if line.startswith(" state: ") else line
+                                     for line in block.split("\n")) if tells_suspended and waits(block) else block
+                           for block in blocks)
+
+
+def suspended(text: str) -> list[str]:
+    """The pools of `zpool status` whose I/O waits until their devices are back and `zpool clear`."""
+    return [block.partition("\n")[0] for block in text.split("  pool: ")[1:] if waits(block)]
+
+
+def waits(block: str) -> bool:
+    return any(f"/ZFS-8000-{code}\n" in block for code in ("HC", "JQ"))
 
 
 def listing(text: str, base: str, indented: bool) -> str:

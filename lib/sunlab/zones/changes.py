@@ -5,8 +5,11 @@ import os
 import sys
 
 from sunlab.platform import here
-from sunlab.zones import bootargs, calls, config, copying, environment, instance, registry, root
+from sunlab.zones import calls, config, instance, registry
 from sunlab.zones import verify as check
+from sunlab.zones.boot import bootargs
+from sunlab.zones.install import brandhooks, copying, environment, hostdata, root
+from sunlab.zones.install.brandhooks import Refused
 from sunlab.zones.registry import Zone
 
 DETACHED = "SUNWdetached.xml"
@@ -14,17 +17,6 @@ SERVICES_S = 100.0              # what svc:/system/zones gives its stop method
 ORDER = ("configured", "incomplete", "unavailable", "installed")
 #: What a zone can leave the state unavailable by: zoneadm(8) of Solaris 11.4.
 OUT_OF_UNAVAILABLE = ("attach", "uninstall", "mark", "halt")
-OUT_OF_SYNC = """                Global zone version: {host}
-            Non-Global zone version: {zone}
-                         Evaluation: Packages in zone {name} are out of sync with the global zone. To proceed, retry \
-with the -u flag.
-                             Result: Attach Failed.
-"""
-
-
-class Refused(Exception):
-    """Exit 1 with `zoneadm: zone 'N': TEXT`; without a text all is said already."""
-
 
 class Misused(Exception):
     """Exit 2 with the usage of the verb."""
@@ -107,6 +99,10 @@ def install(zone: Zone, words: list[str]) -> None:
             sys.stdout.flush()
         environment.create(zone.name, zone.path)
         root.lay_down(zone.path, zone.name)
+        if (config.load(zone.name) or config.blank()).get("brand") in root.LINKING:
+            root.link(zone.path)
+        if (config.load(zone.name) or config.blank()).get("brand") == hostdata.BRAND:
+            hostdata.write(config.load(zone.name) or config.blank(), os.uname().nodename)
         registry.set_state(zone.name, "installed")
         instance.add(zone.name)
 
@@ -151,12 +147,13 @@ def attach(zone: Zone, words: list[str]) -> None:
     if "-n" in words:
         dry_run(words)
         return
-    modelled("attach", words, "-F", "-u", "-U")
+    extended = brandhooks.extended(words)
+    modelled("attach", words, "-F", "-u", "-U", *brandhooks.known(zone, extended))
     sane(zone, "attach", unsafe=True, force="-U" in words)
     verified(zone, "attach")
     with registry.Exclusively(zone.name):
         if "-F" not in words:
-            brand_attach(zone, "-u" in words or "-U" in words)
+            brandhooks.attach(zone, "-u" in words or "-U" in words, extended)
         if not check.zonepath(zone, zone.path, "attach"):
             sys.stderr.write(f"could not verify zonepath {zone.path} because of the above errors.\n")
             raise Refused("")
@@ -168,24 +165,6 @@ def attach(zone: Zone, words: list[str]) -> None:
                 os.unlink(detached)
         registry.set_state(zone.name, "installed")
         instance.add(zone.name)
-
-
-def brand_attach(zone: Zone, update: bool) -> None:
-    """The brand's attach hook: a root, and packages that fit the host's. Raises Refused."""
-    if not os.path.isdir(zone.path):
-        return                          # said when the zonepath is verified
-    environment.attach(zone.path)
-    if not root.present(zone.path):
-        sys.stderr.write(f"ERROR: Missing /etc at {zone.path}/root.\n")
-        raise Refused("")
-    own = config.load(zone.name)
-    has, host = root.release(zone.path), here().version
-    if own is None or own.get("brand") not in root.PACKAGED or has == host:
-        return
-    if not update:
-        sys.stderr.write(OUT_OF_SYNC.format(host=host, zone=has, name=zone.name))
-        raise Refused("")
-    root.set_release(zone.path)
 
 
 def dry_run(words: list[str]) -> None:
@@ -225,17 +204,18 @@ def detach(zone: Zone, words: list[str]) -> None:
             sys.stderr.write(f"These file systems are mounted on subdirectories of {zone.path}.\n" + "".join(
                 f"zoneadm: zone '{zone.name}':   {one}\n\n" for one in below))
             raise Refused("")
-        environment.detach(zone.path)
+        brandhooks.detach(zone, registry.scripted(zone.name))
         registry.replace(f"{zone.path}/{DETACHED}", config.written(zone.name, own))
         registry.set_state(zone.name, "configured")
         instance.remove(zone.name)
 
 
 def mark(zone: Zone, words: list[str]) -> None:
-    """Only -F takes another state than incomplete; that is for the brands' own scripts."""
+    """Only -F takes another state than incomplete, for the brands' own scripts; Solaris 11.4 knows it not."""
     wanted = [word for word in words if word != "-F"]
     free = ("incomplete", "unavailable") if here().zone_unavailable else ("incomplete",)
-    if len(wanted) != 1 or wanted[0] not in ORDER or wanted[0] not in free and "-F" not in words:
+    if len(wanted) != 1 or wanted[0] not in ORDER or wanted[0] not in free \
+            and ("-F" not in words or here().zone_unavailable):
         raise Misused
     sane(zone, "mark", unsafe=True)
     with registry.Exclusively(zone.name):
@@ -320,9 +300,15 @@ def boot_arguments(words: list[str], own: str) -> str:
 
 def reached(zone: Zone) -> None:
     """Solaris 11.4: an installed zone whose storage is not there becomes unavailable. Raises Refused."""
-    if here().zone_unavailable and registry.running(zone.name) is None and not root.present(zone.path):
+    if here().zone_unavailable and registry.running(zone.name) is None \
+            and not environment.reachable(zone.path):
         registry.set_state(zone.name, "unavailable")
         raise Refused(f"{zone.path}/root cannot be reached; the zone is unavailable.")
+    own = config.load(zone.name) or config.blank()
+    wrong = hostdata.objection(zone.name, own) if own.get("brand") == hostdata.BRAND else ""
+    if wrong and registry.running(zone.name) is None:
+        registry.set_state(zone.name, "unavailable")
+        raise brandhooks.complaint(zone, wrong)
 
 
 def boot(zone: Zone, words: list[str]) -> None:
@@ -370,7 +356,10 @@ def shutdown(zone: Zone, words: list[str]) -> None:
     if at is not None and at.state in ("ready", "mounted"):
         sys.stderr.write(f"zone '{zone.name}': shutdown operation is invalid for zones in state '{at.state}'\n")
         raise Refused("")
-    with instance.Acting(zone.name):
+    with instance.Acting(zone.name), registry.Shutting(zone.name) as first:
+        if not first:
+            sys.stderr.write(f"zone '{zone.name}': shutdown already in progress\n")
+            raise Refused("")
         end_orderly(zone)
         if again:
             sane(zone, "boot")
@@ -383,12 +372,13 @@ def end_orderly(zone: Zone) -> None:
         sys.stderr.write(f"zone '{zone.name}': unable to shutdown zone\n")
         raise Refused("")
     if registry.running(zone.name) is not None:         # a guest ends by itself
-        told(zone, "halt", False)
+        told(zone, "poweroff", False)
 
 
 def sysboot(zone: Zone, words: list[str]) -> None:
-    """For the service that boots zones: a hook of brands that the lab's have not."""
+    """For the service that boots zones: of one that it does not boot."""
     sane(zone, "sysboot", unsafe=True)
+    brandhooks.sysboot(zone)
 
 
 # --- private: for programs that update a zone's software

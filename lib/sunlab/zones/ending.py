@@ -11,7 +11,7 @@ from sunlab.zones import config, registry
 def orderly(zone: str, within_s: float) -> bool:
     """Has the zone stopped its services and halted itself in time?"""
     own = config.load(zone)
-    if own is not None and own.get("brand") in ("lx", "bhyve"):
+    if own is not None and own.get("brand") in ("lx", "bhyve", "solaris-kz"):
         return guest(zone, within_s)
     return services(zone, within_s)
 

@@ -168,6 +168,15 @@ def announce(name: str, state: str) -> None:
     news.close()
 
 
+def script(name: str) -> str:
+    """There while the brand's last script runs, after the zone counts as installed (zone_halt in zoneadmd.c)."""
+    return f"{RUN}/{name}.poststate"
+
+
+def scripted(name: str) -> bool:
+    return os.path.exists(script(name))
+
+
 def state_of(zone: Zone) -> str:
     at = running(zone.name)
     return at.state if at else zone.state
@@ -184,6 +193,26 @@ def next_number() -> int:
     with open(path, "w") as file:
         file.write(str(number + 1))
     return number
+
+
+class Shutting:
+    """While it lasts, a second `zoneadm shutdown` is refused (zone_graceful_shutdown in zoneadmd.c)."""
+
+    def __init__(self, zone: str) -> None:
+        self.path = f"{RUN}/{zone}.shutdown.lock"
+
+    def __enter__(self) -> bool:
+        """Is this the first?"""
+        import fcntl
+        self.lock = os.open(self.path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
+        try:
+            fcntl.flock(self.lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            return False
+        return True
+
+    def __exit__(self, *_: object) -> None:
+        os.close(self.lock)
 
 
 class Exclusively:

@@ -58,8 +58,11 @@ def kinds() -> dict[str, Kind]:
     net = Kind("address allowed-address configure-allowed-address physical defrouter", "physical",
                "physical address allowed-address")
     dataset = Kind("name alias", "name", "name")
+    device = Kind("match storage bootpri", "", "match storage")
+    key = Kind("raw", "raw", "", single=True)
     dependency = Kind("name fmri grouping", "fmri", "name fmri")
-    return {**KINDS, "net": net, "dataset": dataset, "anet": ANET, "smf-dependency": dependency}
+    return {**KINDS, "net": net, "dataset": dataset, "anet": ANET, "smf-dependency": dependency, "device": device,
+            "keysource": key}
 
 
 def scalars() -> tuple[str, ...]:

@@ -13,8 +13,9 @@ import socket
 import time
 
 from sunlab.smf import client
-from sunlab.zones import config, instance, registry, root
+from sunlab.zones import config, instance, registry
 from sunlab.zones.goals import AGAIN_S, Watch
+from sunlab.zones.install import environment
 from sunlab.zones.keeper import Keeper, Order
 
 LOGS = "/var/log/zones"
@@ -85,7 +86,8 @@ class SvcZones:
         """Instances for zones that should have one and none for others; zones without their files are unavailable."""
         zones = registry.index()
         for zone in zones.values():
-            if zone.state == "installed" and registry.running(zone.name) is None and not root.present(zone.path):
+            if zone.state == "installed" and registry.running(zone.name) is None \
+                    and not environment.reachable(zone.path):
                 registry.set_state(zone.name, "unavailable")
                 zone.state = "unavailable"
         wanted = {name for name, zone in zones.items() if zone.state in ("installed", "unavailable")}

@@ -7,7 +7,8 @@ import sys
 
 from sunlab.net import objects
 from sunlab.spawn import run
-from sunlab.zones import config, links, registry
+from sunlab.zones import config, registry
+from sunlab.zones.boot import links
 from sunlab.zones.config import ZoneConfig
 from sunlab.zones.registry import Zone
 

@@ -11,9 +11,12 @@ import select
 import signal
 import sys
 
-from sunlab.zones import bootargs, config, console, environment, links, registry, root, scratch
-from sunlab.zones.bootargs import BootArguments
+from sunlab.net import apart
+from sunlab.zones import config, registry
+from sunlab.zones.boot import bootargs, console, links, scratch
+from sunlab.zones.boot.bootargs import BootArguments
 from sunlab.zones.calls import Door
+from sunlab.zones.install import environment, root
 from sunlab.zones.registry import Running
 
 CONTRACTS = "/system/contract"
@@ -23,7 +26,11 @@ BOOT = ("import sys; sys.path.insert(0, '/usr/lib/sunlab/lib'); from sunlab.smf 
         "startd.run(zone=sys.argv[1], milestone=sys.argv[2])")
 GUEST = "import sys; sys.path.insert(0, '/usr/lib/sunlab/lib'); from sunlab.zones import guest; guest.main()"
 #: Brands whose init is a guest that the lab does not have.
-GUESTS = {"lx": "init", "bhyve": "bhyve"}
+GUESTS = {"lx": "init", "bhyve": "bhyve", "solaris-kz": "kzhost"}
+#: How long a halt waits for a virtual machine to switch itself off (omniosorg/pkg5, bhyve/support).
+MACHINES = {"bhyve": 1800.0}
+#: What the brand's last script takes at least: it starts zfs and beadm.
+SCRIPT_S = 0.05
 
 
 class ZoneBroken(Exception):
@@ -37,7 +44,7 @@ def group(zone: str, part: str = "") -> str:
 
 def start(zone: str) -> None:
     """Start the zone's daemon; returns when its door is open. Raises ZoneBroken."""
-    from sunlab.zones import birth
+    from sunlab.zones.boot import birth
     for folder in (OWN, group(zone, "init"), group(zone, "contracts"), registry.RUN):
         os.makedirs(folder, exist_ok=True)
     heard, tell = os.pipe()
@@ -87,7 +94,7 @@ def invalid(verb: str, state: str) -> bool:
 
 def run_other(program: str, root: str) -> None:
     """In the zone: the first process that a boot argument -i names. Raises OSError, ZoneBroken."""
-    from sunlab.zones import birth
+    from sunlab.zones.boot import birth
     if not os.path.exists(program):
         raise ZoneBroken(f"could not stat {root}{program}: No such file or directory")
     if not os.access(program, os.X_OK):
@@ -104,6 +111,7 @@ class Daemon:
         self.lent: list[links.Lent] = []
         self.network = -1               # the network namespace of an exclusive-IP zone
         self.watch = -1                 # readable when the zone's init has ended
+        self.owes_script = False        # the brand's last one, once whoever waits for the state has seen it
         at = registry.running(zone)
         if at is not None:              # the daemon before this one died
             at.daemon = os.getpid()
@@ -166,6 +174,7 @@ class Daemon:
             say.append(str(broken))
             status = 1
         self.door.reply(status, "".join(f"zone '{self.zone}': {line}\n" for line in say))
+        self.last_script()
 
     def command(self, verb: str, words: list[str], say: list[str]) -> None:
         """What a command does in each state (server() in zoneadmd.c). Raises ZoneBroken."""
@@ -174,14 +183,16 @@ class Daemon:
             state = "installed"
         if invalid(verb, state):
             raise ZoneBroken(f"{verb} operation is invalid for zones in state '{state}'")
-        if verb == "halt" and state == "installed":
+        if verb in ("halt", "poweroff") and state == "installed":
             say.append("zone is already halted")
         elif verb == "ready" and state == "ready":
             say.append("zone is already ready")
         elif verb == "boot" and state in ("running", "shutting_down", "down"):
             say.append("zone is already booted")
-        elif verb == "halt":
-            self.halt()
+        elif verb in ("halt", "poweroff"):
+            self.halt(wait=verb == "halt")
+            if verb == "halt":
+                self.last_script()
             self.console.notice("Zone halted")
         elif verb == "ready":
             if state != "installed":
@@ -211,8 +222,9 @@ class Daemon:
             raise ZoneBroken(f"cannot stat {path}/root: No such file or directory")
         for folder in ("init", "contracts"):
             os.makedirs(group(self.zone, folder), exist_ok=True)
-        links.bring_up(self.own, say)
+        own = [address for _, address in links.bring_up(self.own, say)]
         registry.record(self.zone, Running(registry.next_number(), 0, os.getpid(), "ready"))
+        apart.place(self.zone, *own)
 
     def mount(self) -> None:
         own, path = config.load(self.zone) or config.blank(), registry.index()[self.zone].path
@@ -249,7 +261,7 @@ class Daemon:
 
     def give_birth(self, say: list[str], arguments: BootArguments) -> None:
         """Start the zone's init; returns when it has reached its own program. Raises ZoneBroken."""
-        from sunlab.zones import birth
+        from sunlab.zones.boot import birth
         heard, tell = os.pipe()         # closed by exec: the end of the file means that all went well
         wait, go = os.pipe()
         namespaces = birth.NEWNS | birth.NEWUTS | birth.NEWIPC | birth.NEWPID
@@ -279,7 +291,7 @@ class Daemon:
 
     def become_init(self, wait: int, tell: int, arguments: BootArguments) -> None:
         """The child: never returns."""
-        from sunlab.zones import assembly, birth
+        from sunlab.zones.boot import assembly, birth
         try:
             with os.fdopen(wait, "rb") as pipe:
                 lines = [line.split(" ") for line in pipe.read().decode().splitlines()]
@@ -307,6 +319,7 @@ class Daemon:
         status = self.collect()
         self.console.notice("Zone halted" if status != signal.SIGHUP else "Zone rebooting")
         self.tidy(again=status == signal.SIGHUP)
+        self.last_script()
         if status != signal.SIGHUP:
             return
         say: list[str] = []
@@ -328,10 +341,16 @@ class Daemon:
             return 0                    # born to a daemon before this one
         return os.WTERMSIG(status) if os.WIFSIGNALED(status) else 0
 
-    def halt(self, again: bool = False) -> None:
-        """Kill the zone's init, and so everything in it. A process that cannot die holds this up, as on Solaris."""
+    def halt(self, again: bool = False, wait: bool = True) -> None:
+        """Kill the zone's init, and so everything in it. A process that cannot die holds this up, as on Solaris.
+
+        `wait`: a virtual machine is told first, and has its time.
+        """
         at = registry.running(self.zone)
         if at is not None and self.watch >= 0:
+            if wait and self.own.get("brand") in MACHINES:
+                os.kill(at.init, signal.SIGTERM)
+                select.select([self.watch], [], [], MACHINES[self.own.get("brand")])
             at.state = "shutting_down"
             registry.record(self.zone, at)
             os.kill(at.init, signal.SIGKILL)
@@ -350,6 +369,7 @@ class Daemon:
             links.give_back(self.lent, self.network)
             os.close(self.network)
             self.network, self.lent = -1, []
+        apart.end(self.zone)
         links.take_down(self.own)
         for folder, _, _ in sorted(os.walk(group(self.zone)), key=lambda entry: len(entry[0]), reverse=True):
             while True:
@@ -360,4 +380,15 @@ class Daemon:
                     break
                 except OSError:         # a process that is dead but not yet counted out
                     select.select([], [], [], 0.001)
+        apart.enforce()
+        self.owes_script = not again and root.dataset_at(registry.index()[self.zone].path) != ""
+        if self.owes_script:
+            registry.replace(registry.script(self.zone), "")
         registry.record(self.zone, Running(number, 0, os.getpid(), "down") if again else None)
+
+    def last_script(self) -> None:
+        """The zone counts as installed already (zone_halt in zoneadmd.c)."""
+        if self.owes_script:
+            self.owes_script = False
+            select.select([], [], [], SCRIPT_S)
+            os.unlink(registry.script(self.zone))

@@ -16,7 +16,7 @@ groups:
     resources:
       data: {type: zpool, pool: shopweb}
       zone: {type: zone, zone: web1, config: zones/web1.cfg, needs: [data]}
-      ip:   {type: floating-ip, address: 10.77.0.100/24, needs: [data]}
+      ip:   {type: floating-ip, address: 10.77.0.100/24, zone: web1, needs: [zone]}
   db:
     nodes: [n2, n3, n1]
     failback: manual

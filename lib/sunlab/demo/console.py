@@ -1,0 +1,100 @@
+"""`bin/demo --console`: a console on a host outside the cluster, so that every host of the cluster may lose power."""
+import secrets
+import socket
+import subprocess
+import sys
+from pathlib import Path
+from typing import Sequence
+
+import yaml
+
+from sunlab.demo.shop import NODES, wait_for
+from sunlab.image import INSTALLED
+from sunlab.lab import Lab
+
+OFFICE, USER, PORT = "office", "demo", 3123
+ON_A_NODE = """listen: 0.0.0.0:3123
+tokens:
+  office: {file: /etc/sundog/office.token, access: console}
+"""
+OUTSIDE = """listen: 0.0.0.0:3123
+clusters:
+  {cluster}:
+    consoles: [{consoles}]
+    token_file: /etc/sundog/office.token
+    ca_file: /etc/sundog/{cluster}.pem
+"""
+INVITATION = """
+
+The console is open: https://localhost:{port}/   user: {user}   password: {password}
+Its certificate is self-signed, so the browser warns once.
+From another machine:  ssh -L {port}:localhost:{port} THIS-MACHINE
+Cut a host's power:    {sunlab} kill n1
+Switch it on again:    {sunlab} boot n1
+End it all:            {sunlab} down demo"""
+
+
+def with_office(file: Path, address: str) -> Path:
+    """Add the console's host to a lab's file."""
+    lab = yaml.safe_load(file.read_text(encoding="utf-8"))
+    lab["nodes"][OFFICE] = {"addresses": {"public": address}}
+    file.write_text(yaml.safe_dump(lab, sort_keys=False), encoding="utf-8")
+    return file
+
+
+def write(lab: Lab, node: str, path: str, text: str) -> None:
+    lab.exec(node, ["sh", "-c", 'umask 077; cat > "$0"', path], input=text)
+
+
+def set_password(lab: Lab, node: str, user: str, password: str) -> None:
+    lab.exec(node, ["chpasswd", "-c", "SHA512"], input=f"{user}:{password}\n")
+
+
+def start_consoles(lab: Lab, cluster: str, nodes: Sequence[str]) -> None:
+    """On these nodes, and on the office, which shows the cluster through them."""
+    token, certificates = secrets.token_hex(32), ""
+
+    def start(node: str, settings: str) -> None:
+        write(lab, node, "/etc/sundog/office.token", token)
+        write(lab, node, "/etc/sundog/console.yaml", settings)
+        lab.exec(node, ["svcadm", "enable", "sundog/console"])
+
+    for node in nodes:
+        start(node, ON_A_NODE)
+    for node in nodes:
+        wait_online(lab, node)
+        certificates += lab.exec(node, ["cat", "/etc/sundog/console/certificate.pem"]).stdout
+    lab.wait_booted(OFFICE)
+    lab.exec(OFFICE, ["rm", "/etc/sundog/cluster.yaml", "/etc/sundog/key"])
+    write(lab, OFFICE, f"/etc/sundog/{cluster}.pem", certificates)
+    addresses = [lab.spec.hosts[node]["public"].partition("/")[0] for node in nodes]
+    start(OFFICE, OUTSIDE.format(cluster=cluster, consoles=", ".join(f"https://{one}:{PORT}" for one in addresses)))
+    wait_online(lab, OFFICE)
+
+
+def wait_online(lab: Lab, node: str) -> None:
+    wait_for(f"the console of {node} is online",
+             lambda: lab.exec(node, ["svcs", "-Ho", "state", "sundog/console"]).stdout.strip() == "online", 120)
+
+
+def forward(lab: Lab, address: str, port: int = 0) -> int:
+    """Lead a port of this machine's loopback, or else any free one, to a console. It ends with the lab."""
+    try:
+        listener = socket.create_server(("127.0.0.1", port))
+    except OSError:
+        listener = socket.create_server(("127.0.0.1", 0))
+    with listener:
+        lab.popen("client", [sys.executable, "-I", str(Path(__file__).with_name("forward.py")), address, str(PORT)],
+                  stdin=listener, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, cwd="/").wait()
+        return int(listener.getsockname()[1])
+
+
+def open_for_play(lab: Lab, address: str) -> str:
+    """What to tell the player."""
+    password = secrets.token_hex(8)
+    start_consoles(lab, "shop", NODES)
+    for node in (*NODES, OFFICE):
+        lab.exec(node, ["useradd", "-P", "Sundog Configuration", USER])
+    set_password(lab, OFFICE, USER, password)
+    return INVITATION.format(port=forward(lab, address, PORT), user=USER, password=password,
+                             sunlab="sunlab" if INSTALLED else "bin/sunlab")

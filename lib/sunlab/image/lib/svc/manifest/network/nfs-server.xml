@@ -1,0 +1,28 @@
+<?xml version="1.0"?>
+<!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
+<service_bundle type='manifest' name='sunlab:nfs-server'>
+
+<service name='network/nfs/server' type='service' version='1'>
+
+	<create_default_instance enabled='false'/>
+	<single_instance/>
+
+	<dependency name='network' grouping='require_all' restart_on='none' type='service'>
+		<service_fmri value='svc:/milestone/network'/>
+	</dependency>
+
+	<exec_method type='method' name='start' exec='/lib/svc/method/nfs-server %m' timeout_seconds='60'/>
+	<exec_method type='method' name='stop' exec='/lib/svc/method/nfs-server %m' timeout_seconds='60'/>
+
+	<property_group name='startd' type='framework'>
+		<propval name='duration' type='astring' value='transient'/>
+	</property_group>
+
+	<stability value='Unstable'/>
+
+	<template>
+		<common_name><loctext xml:lang='C'>NFS server</loctext></common_name>
+	</template>
+</service>
+
+</service_bundle>

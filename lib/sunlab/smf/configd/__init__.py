@@ -1,0 +1,1 @@
+"""svc.configd: the repository, and manifests on their way into it."""

@@ -1,0 +1,1 @@
+"""svccfg(8) and its subcommands."""

@@ -1,0 +1,77 @@
+"""One run of svccfg, as its subcommands see it."""
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Callable, Iterator, List, Optional, Tuple
+
+from sunlab.smf.configd.authorise import Caller
+from sunlab.smf.configd.repository import Entity, Instance
+from sunlab.smf.editor import batch
+from sunlab.smf.editor.batch import Refused, SyntaxWrong, Word
+
+if TYPE_CHECKING:
+    from sunlab.smf.interface import Startd
+    from sunlab.smf.request import Reply, Request
+
+Act = Callable[["Session", Tuple[Word, ...]], None]
+
+
+class Session:
+    """One run of svccfg: what is selected, and where in which file it is."""
+
+    def __init__(self, startd: "Startd", request: "Request", reply: "Reply", verbose: bool) -> None:
+        self.startd = startd
+        self.repository = startd.repository
+        self.request = request
+        self.reply = reply
+        self.verbose = verbose
+        self.entity: Optional[Entity] = None
+        self.snapshot: Optional[str] = None
+        self.caller = Caller(request.uid)
+        self.checks = False         # import passes over what is as it was imported last
+        self.source = ""            # the commands' file; empty: they are operands
+        self.line = 1
+
+    def say(self, text: str) -> None:
+        """A message for stderr, with the place of the command that it is about (svccfg_main.c, vmessage)."""
+        self.reply.err(f"svccfg ({self.source}, line {self.line}): {text}" if self.source else f"svccfg: {text}")
+
+    @staticmethod
+    def need(allowed: bool) -> None:
+        if not allowed:
+            raise Refused("Permission denied.")
+
+    def chosen(self) -> Entity:
+        if self.entity is None:
+            raise Refused("An entity is not selected.")
+        return self.entity
+
+    def to_change(self) -> Entity:
+        """The entity whose properties are to be changed."""
+        if self.snapshot is not None:
+            raise Refused("Cannot modify snapshots.")
+        return self.chosen()
+
+    def instance(self) -> Instance:
+        if not isinstance(self.entity, Instance):
+            raise Refused("Instance not selected.")
+        return self.entity
+
+    @contextmanager
+    def as_caller(self) -> Iterator[None]:
+        """Files are opened with the rights of who asks, not with those of pid 1."""
+        import os
+        if self.request.uid == 0:
+            yield
+            return
+        os.seteuid(self.request.uid)
+        try:
+            yield
+        finally:
+            os.seteuid(0)
+
+
+def operands(words: Tuple[Word, ...], least: int, most: int) -> List[str]:
+    """So many words. Raises SyntaxWrong."""
+    found = batch.plain(words)
+    if not least <= len(found) <= most:
+        raise SyntaxWrong()
+    return found

@@ -1,0 +1,35 @@
+"""What commands and the door may use of svc.startd. Imported for type checks only."""
+import select
+from typing import Any, Deque, Iterable, Protocol, Set
+
+from sunlab.platform import Platform
+from sunlab.smf.configd.fmri import Fmri
+from sunlab.smf.configd.repository import Repository
+from sunlab.smf.configd.store import Store
+from sunlab.smf.restarter.contracts import Contracts
+from sunlab.smf.restarter.machine import Machine
+from sunlab.smf.restarter.methods import Methods
+from sunlab.smf.restarter.orders import Event
+
+
+class Startd(Protocol):
+    platform: Platform
+    zone: str
+    milestone: str
+    store: Store
+    repository: Repository
+    contracts: Contracts
+    queue: Deque[Event]
+    methods: Methods
+    machine: Machine
+    epoll: select.epoll
+    coming_down: Any                    # comedown.py's own
+    outside: Set[str]
+
+    def say(self, text: str) -> None: ...
+
+    def load(self, names: Iterable[Fmri]) -> None: ...
+
+    def refresh(self, names: Iterable[Fmri]) -> None: ...
+
+    def removed(self, name: Fmri) -> None: ...

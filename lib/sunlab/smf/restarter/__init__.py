@@ -1,0 +1,1 @@
+"""svc.startd's decisions, and the methods that it runs."""

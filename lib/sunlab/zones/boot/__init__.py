@@ -1,0 +1,1 @@
+"""What zoneadmd sets up when a zone boots."""

@@ -1,0 +1,1 @@
+"""zonecfg(8): its language, checks and output."""

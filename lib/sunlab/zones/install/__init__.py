@@ -1,0 +1,1 @@
+"""A zone's files: root, boot environments, and what its brand does to them."""

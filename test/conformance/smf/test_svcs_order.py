@@ -1,0 +1,50 @@
+"""svcs: the order of its rows (svcs(1), cmd/svc/svcs)."""
+from typing import List
+
+import pytest
+
+from conformance.rows import both, illumos, row
+from conformance.target import (
+    QUIET,
+    Make,
+    Target,
+    fmri,
+)
+
+
+@row("SVCS-SORT-01", "svcs(1), -s -S")
+def test_rows_are_sorted_up_and_down_by_columns(host: Target, service: Make) -> None:
+    names = sorted(fmri(service(QUIET)) for _ in range(3))
+    mine = " ".join(names)
+    assert host.do(f"svcs -H -o fmri -s fmri {mine}").split() == names
+    assert host.do(f"svcs -H -o fmri -S fmri {mine}").split() == names[::-1]
+
+
+@row("SVCS-SORT-03", "svcs.c, add_sort_column")
+@pytest.mark.parametrize("column", ["bogus", "state,fmri"])
+def test_what_is_no_column_cannot_be_sorted_by(host: Target, column: str) -> None:
+    assert host.fails(f"svcs -s {column}") == f'svcs: Unrecognized sort column "{column}".\n'
+
+
+def in_three_states(host: Target, service: Make) -> List[str]:
+    """A failed, an online and a disabled service: the other way round than svcs sorts them."""
+    gone, up, bad = service(QUIET), service(QUIET), service(QUIET.replace(":true", "sh -c 'exit 95'", 1))
+    host.do(f"svcadm disable {fmri(gone)}")
+    host.reaches(gone, "disabled")
+    host.reaches(up, "online")
+    host.reaches(bad, "maintenance")
+    return [fmri(n) for n in (bad, up, gone)]
+
+
+@both
+@row("SVCS-SORT-02", "svcs.c, default sort")
+def test_by_default_rows_are_sorted_by_state_first(host: Target, service: Make) -> None:
+    names = in_three_states(host, service)
+    assert [line.split()[-1] for line in host.do(f"svcs -H {' '.join(names)}").splitlines()] == names[::-1]
+
+
+@illumos
+@row("SVCS-SORT-04", "svcs.c, main: the default sort belongs to the default columns")
+def test_with_chosen_columns_rows_stay_in_the_order_of_the_operands(host: Target, service: Make) -> None:
+    names = in_three_states(host, service)
+    assert host.do(f"svcs -Ho fmri {' '.join(names)}").split() == names

@@ -1,0 +1,43 @@
+"""Shared disks as raw devices: their names, their slices, their caches (sd(4D), fsync(3C), zpool(8))."""
+import pytest
+
+from conformance.rows import row
+from conformance.target import LabTarget, Target
+
+DISK = "c0t3d0s6"
+
+
+@row("RDSK-CACHE-01", "common/fs/specfs/specvnops.c, spec_write, spec_fsync; sd.c, DKIOCFLUSHWRITECACHE")
+@pytest.mark.parametrize(("how", "left"), [("oflag=dsync conv=notrunc", "before"), ("conv=fsync,notrunc", "after!")])
+def test_only_fsync_gets_what_is_written_out_of_a_disks_cache(host: Target, how: str, left: str) -> None:
+    if not isinstance(host, LabTarget):
+        pytest.skip("no disk of this host is to lose its power")
+    host.do(f"printf before | dd of=/dev/rdsk/{DISK} conv=fsync,notrunc")
+    host.lab.disk(host.node, DISK, "volatile")
+    host.do(f"printf after! | dd of=/dev/rdsk/{DISK} {how}")
+    assert host.do(f"dd if=/dev/rdsk/{DISK} bs=6 count=1") == "after!"
+    host.lab.disk(host.node, DISK, "lose")
+    assert host.do(f"dd if=/dev/rdsk/{DISK} bs=6 count=1") == left
+    host.lab.disk(host.node, DISK, "ok")
+
+
+@row("RDSK-NAMES-01", "cmd/devfsadm/disk_link.c, diskctrl: each host enumerates its controllers")
+def test_two_hosts_may_have_one_disk_on_controllers_of_other_numbers(host: Target) -> None:
+    other = host.second()
+    if other is None:
+        pytest.skip("there is no other host")
+    host.do("printf shared | dd of=/dev/rdsk/c4t1d0s6 conv=notrunc")
+    assert other.do("dd if=/dev/rdsk/c7t1d0s6 bs=6 count=1") == "shared"
+    other.fails("ls /dev/rdsk/c4t1d0s6", 2)
+
+
+@row("ZPOOL-WHOLE-01", "lib/libzfs/common/libzfs_pool.c, zpool_label_disk")
+def test_a_pool_on_a_whole_disk_leaves_no_other_slice(host: Target) -> None:
+    if not isinstance(host, LabTarget):
+        pytest.skip("it takes a whole disk")
+    assert len(host.do("dd if=/dev/rdsk/c0t2d0s6 bs=512 count=1")) == 512
+    host.do("zpool create conf-whole c0t2d0")
+    try:
+        assert host.run("dd if=/dev/rdsk/c0t2d0s6 bs=512 count=1").out == ""
+    finally:
+        host.do("zpool destroy conf-whole")

@@ -1,0 +1,128 @@
+"""ZFS pools in trouble: suspended, full, in use by mounts elsewhere, two of one name (zpool(8), cmd/zpool, spa.c)."""
+import re
+from typing import Iterator
+
+import pytest
+
+from conformance.rows import both, illumos, row, solaris
+from conformance.target import Target
+
+POOL = "confill"
+FOLDER = "/var/tmp/conf-pools"
+
+
+@pytest.fixture
+def pool(host: Target) -> Iterator[str]:
+    """On the disk that may be overwritten."""
+    if host.spare_disk is None:
+        pytest.skip("no disk here may be overwritten (set CONF_DISK to one)")
+    host.do(f"zpool create -f -o cachefile=none {POOL} {host.spare_disk}")
+    yield POOL
+    host.do(f"zpool destroy -f {POOL}")
+
+
+@pytest.fixture
+def suspended(host: Target, pool: str) -> Iterator[str]:
+    """One whose only disk fails, with a process that waits for it."""
+    if not host.fail_disk(True):
+        pytest.skip("no disk here can be made to fail")
+    # The first fsync may still come back.
+    host.run(f"sh -c 'for i in 1 2; do dd if=/dev/zero of=/{pool}/x bs=1k count=1 conv=fsync; done > /dev/null 2>&1 &'")
+    host.until(f"zpool status {pool} | grep 'ZFS-8000-[HJ]'")
+    yield pool
+    host.fail_disk(False)
+    host.do(f"zpool clear {pool}")
+    host.until(f"[ \"`ps -eo args | grep -c '[d]d if=/dev/zero of=/{pool}'`\" = 0 ]")
+
+
+# ---- suspended
+
+
+@solaris
+@row("ZPOOL-SUSPENDED-01", "Managing ZFS File Systems in Oracle Solaris 11.4, Determining the Health Status: SUSPENDED")
+def test_a_pool_whose_only_disk_fails_is_suspended_on_solaris(host: Target, suspended: str) -> None:
+    assert host.do(f"zpool list -H -o health {suspended}") == "SUSPENDED\n"
+    assert "\n state: SUSPENDED\n" in host.do(f"zpool status {suspended}")
+
+
+@illumos
+@row("ZPOOL-SUSPENDED-02", "libzfs_pool.c, zpool_get_prop, ZPOOL_PROP_HEALTH; libzfs_status.c, ZFS-8000-HC")
+def test_illumos_tells_a_suspended_pool_by_its_message_alone(host: Target, suspended: str) -> None:
+    assert host.do(f"zpool list -H -o health {suspended}") != "SUSPENDED\n"
+    said = host.do("zpool status -x")
+    assert re.search(r"^action: Make sure the affected devices are connected, then run 'zpool clear'", said, re.M)
+    assert re.search(r"^   see: http://illumos\.org/msg/ZFS-8000-HC$", said, re.M)
+
+
+@both
+@row("ZPOOL-SUSPENDED-03", "zfs_vfsops.c, zfs_umount: EBUSY comes before anything is waited for")
+def test_a_suspended_pool_in_use_is_busy(host: Target, suspended: str) -> None:
+    assert f"cannot export '{suspended}': pool is busy\n" in host.fails(f"zpool export {suspended}")
+    assert f"/{suspended} " in host.do("mount -p")
+
+
+# ---- in use
+
+
+@both
+@row("ZPOOL-LOFS-01", "zfs_vfsops.c, zfs_umount: vfs_count; lofs(4FS)")
+def test_a_file_system_that_lofs_shows_elsewhere_keeps_its_pool_busy(host: Target, pool: str) -> None:
+    host.do(f"zfs create {pool}/home; mkdir -p /{pool}/home/ann {FOLDER}.lofs; "
+            f"mount -F lofs /{pool}/home/ann {FOLDER}.lofs")
+    try:
+        assert re.search(rf"^/{pool}/home/ann - {FOLDER}.lofs lofs - no ", host.do("mount -p"), re.M)
+        assert host.fails(f"zpool export {pool}") == (
+            f"cannot unmount '/{pool}/home': Device busy\ncannot export '{pool}': pool is busy\n")
+    finally:
+        host.do(f"umount {FOLDER}.lofs; rmdir {FOLDER}.lofs")
+    host.do(f"zpool export {pool}; zpool import -o cachefile=none {pool}")
+
+
+@both
+@row("ZPOOL-SPACE-01", "zfs(8), mountpoint; getmntent(3C)")
+def test_a_mount_point_may_have_a_blank(host: Target, pool: str) -> None:
+    host.do(f"zfs set mountpoint='{FOLDER} of ann/our files' {pool}")
+    assert host.run(f"cd '{FOLDER} of ann/our files' && zpool export {pool}").err.startswith(
+        f"cannot unmount '{FOLDER} of ann/our files': Device busy\n")
+    host.do(f"zpool export {pool}; rm -r '{FOLDER} of ann'; zpool import -o cachefile=none {pool}")
+    host.do(f"zfs set mountpoint=/{pool} {pool}; rm -r '{FOLDER} of ann'")
+
+
+# ---- full
+
+
+@both
+@row("ZPOOL-FULL-01", "dsl_dir.c, dsl_dir_tempreserve_impl: ENOSPC; zpool(8), capacity")
+def test_a_full_pool_refuses_what_is_written_and_takes_a_removal(host: Target, pool: str) -> None:
+    said = host.fails(f"dd if=/dev/urandom of=/{pool}/all bs=1024k")
+    assert "No space left on device" in said
+    host.fails(f"dd if=/dev/urandom of=/{pool}/more bs=1024k count=1")
+    # 32 MB and more of a pool are never given out.
+    host.until(f"[ `zpool list -H -o capacity {pool} | tr -d %` -gt 40 ]")
+    assert host.do(f"zfs list -H -p -o available {pool} || zfs list -H -o available {pool}").strip() in ("0", "0B")
+    host.do(f"zpool export {pool}; zpool import -o cachefile=none {pool}; rm /{pool}/all")
+
+
+# ---- two of one name
+
+
+@both
+@row("ZPOOL-NAMESAKES-01", "zpool_main.c, zpool_do_import: more than one matching pool")
+def test_of_two_pools_of_one_name_the_wanted_one_is_imported_by_its_guid(host: Target) -> None:
+    host.do(f"mkdir -p {FOLDER}")
+    guids = []
+    try:
+        for name in ("a", "b"):
+            host.do(f"dd if=/dev/zero of={FOLDER}/{name} bs=1024k count=64; "
+                    f"zpool create -o cachefile=none {POOL} {FOLDER}/{name}; echo {name} > /{POOL}/which")
+            guids.append(host.do(f"zpool list -H -o guid {POOL}").strip())
+            host.do(f"zpool export {POOL}")
+        assert host.fails(f"zpool import -d {FOLDER} {POOL}") == (
+            f"cannot import '{POOL}': more than one matching pool\nimport by numeric ID instead\n")
+        listed = host.do(f"zpool import -d {FOLDER}")
+        assert sorted(re.findall(r"^ *id: (\d+)$", listed, re.M)) == sorted(guids)
+        host.do(f"zpool import -d {FOLDER} -o cachefile=none {guids[1]}")
+        assert host.do(f"cat /{POOL}/which") == "b\n"
+        assert "already exists" in host.fails(f"zpool import -d {FOLDER} {guids[0]}")
+    finally:
+        host.run(f"zpool destroy -f {POOL}; rm -r {FOLDER}")

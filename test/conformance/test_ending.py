@@ -1,0 +1,74 @@
+"""How a host ends: who runs and what is written until the processors stop (uadmin(2), reboot(8))."""
+import time
+from typing import Iterator
+
+import pytest
+
+from conformance.rows import row
+from conformance.target import LabTarget, Target
+
+DISK = "c0t1d0s0"
+
+
+@pytest.fixture
+def writer(lone: Target) -> Iterator[LabTarget]:
+    """A host on which a process writes all the time, while a driver attaches a device."""
+    assert isinstance(lone, LabTarget)
+    lone.do("rm -f /var/tmp/alive; touch /run/sunlab-attaching")
+    lone.do("nohup sh -c 'while :; do date +%s.%N >>/var/tmp/alive; sleep 0.02; done' >/dev/null 2>&1 &")
+    lone.until("test -s /var/tmp/alive")
+    yield lone
+    lone.run("rm -f /run/sunlab-attaching")
+
+
+def boots(host: LabTarget, command: str) -> float:
+    """The command ends this boot; when it was given. Returns when the next one is through."""
+    before, at = host.lab.init_pids()[host.node], time.time()
+    host.run(command)
+    while host.lab.init_pids().get(host.node, before) == before:
+        assert time.time() < at + 30, f"{command}: the host goes on"
+        time.sleep(0.01)
+    host.lab.wait_booted(host.node)
+    return at
+
+
+def wrote_for(host: LabTarget, command: str) -> float:
+    """How long after the command the host still wrote, in seconds."""
+    at = boots(host, command)
+    return float(host.do("tail -1 /var/tmp/alive")) - at
+
+
+@row("UADMIN-REBOOT-01", "i86pc/os/machdep.c, mdboot; common/os/devcfg.c, devtree_freeze")
+def test_a_reboot_waits_for_devices_that_are_being_attached_and_the_host_writes_on(writer: LabTarget) -> None:
+    assert 2.5 < wrote_for(writer, "uadmin 1 1") < 6
+
+
+@row("UADMIN-DUMP-01", "common/os/panic.c, panicsys; i86pc/os/machdep.c, panic_stopcpus")
+def test_a_dump_stops_the_processors_first(writer: LabTarget) -> None:
+    assert wrote_for(writer, "uadmin 5 1") < 1
+
+
+@row("UADMIN-DUMP-02", "common/os/panic.c, in_sync; common/syscall/uadmin.c, AD_NOSYNC; zfs_vfsops.c, zfs_sync")
+@pytest.mark.parametrize(("command", "left"), [("uadmin 5 1", "late\n"), ("uadmin 5 7; uadmin 5 1", "")])
+def test_a_dump_writes_what_ufs_holds_unless_told_not_to(lone: Target, command: str, left: str) -> None:
+    assert isinstance(lone, LabTarget)
+    found = []
+    while left not in found and len(found) < 3:     # a sync(2) of another lab's host writes the file systems of all
+        lone.do(f"newfs /dev/rdsk/{DISK}; mkdir -p /u; mount -F ufs /dev/dsk/{DISK} /u")
+        boots(lone, f"echo late >/u/file; {command}")
+        lone.do(f"mount -F ufs /dev/dsk/{DISK} /u")
+        found.append(lone.run("cat /u/file").out)
+        lone.do("umount /u")
+    assert found[-1] == left
+
+
+@row("HALT-TERM-01", "cmd/halt/halt.c, main; common/syscall/uadmin.c, kadmin")
+def test_a_process_that_reboot_asks_to_end_can_tell_why(lone: Target) -> None:
+    assert isinstance(lone, LabTarget)
+    lone.do("rm -f /var/tmp/why; test ! -e /etc/svc/volatile/resetting")
+    lone.do("nohup sh -c 'trap \"ls /etc/svc/volatile/resetting >/var/tmp/why; exit\" TERM; : >/var/tmp/ready; "
+            "while :; do sleep 0.1; done' >/dev/null 2>&1 &")
+    lone.until("test -e /var/tmp/ready")
+    boots(lone, "reboot")
+    assert lone.do("cat /var/tmp/why") == "/etc/svc/volatile/resetting\n"
+    lone.do("rm /var/tmp/ready; test ! -e /etc/svc/volatile/resetting")

@@ -1,0 +1,169 @@
+"""Data links, logical interfaces, routing messages and neighbours (dladm(8), ifconfig(8), route(8), arp(8))."""
+import re
+
+import pytest
+
+from conformance.rows import both, illumos, row, solaris
+from conformance.target import Target
+from conformance.test_network import NUMBERS, A, interface, link, settled
+
+__all__ = ["interface", "link"]           # fixtures
+
+
+# ---- links
+
+
+@illumos
+@row("DLADM-LINK-01", "dladm.c, show-link")
+def test_show_link_has_a_bridge_column_on_illumos(host: Target) -> None:
+    assert host.do("dladm show-link").splitlines()[0].split() == ["LINK", "CLASS", "MTU", "STATE", "BRIDGE", "OVER"]
+
+
+@solaris
+@row("DLADM-LINK-02", "Solaris 11.4 dladm(8), show-link")
+def test_show_link_has_none_on_solaris(host: Target) -> None:
+    assert host.do("dladm show-link").splitlines()[0].split() == ["LINK", "CLASS", "MTU", "STATE", "OVER"]
+
+
+@both
+@row("DLADM-LINK-03", "dladm(8), show-link -p")
+def test_link_and_state_are_the_fields_to_ask_for(host: Target, link: str) -> None:
+    assert host.do(f"dladm show-link -p -o link,state {link}") == f"{link}:up\n"
+    assert host.do(f"dladm show-link -p -o class {link}") == "vnic\n"
+
+
+@both
+@row("DLADM-PHYS-01", "dladm.c, show-phys")
+def test_show_phys_has_its_columns(host: Target) -> None:
+    assert host.do("dladm show-phys").splitlines()[0].split() == ["LINK", "MEDIA", "STATE", "SPEED", "DUPLEX", "DEVICE"]
+
+
+@both
+@row("DLADM-P-01", "dladm.c, -p requires -o")
+def test_p_needs_o_in_dladm_too(host: Target) -> None:
+    assert "-p requires -o" in host.fails("dladm show-link -p")
+
+
+@row("DLADM-VNIC-01", "dladm(8), create-vnic -m")
+def test_a_vnic_may_be_given_its_mac_address(host: Target) -> None:
+    over = host.do("dladm show-phys -p -o link | head -1").strip()
+    name = f"confm{next(NUMBERS)}"
+    host.do(f"dladm create-vnic -t -l {over} -m 2:8:20:11:22:33 {name}")
+    try:
+        assert host.do(f"dladm show-vnic -p -o macaddress {name}").strip().replace("\\", "") == "2:8:20:11:22:33"
+        assert "already" in host.fails(f"dladm create-vnic -t -l {over} {name}")
+    finally:
+        host.do(f"dladm delete-vnic -t {name}")
+
+
+@row("DLADM-VNIC-02", "dladm.c, delete-vnic")
+def test_a_vnic_in_use_is_not_deleted(host: Target, interface: str) -> None:
+    host.fails(f"dladm delete-vnic -t {interface}")
+    assert host.do(f"dladm show-link -p -o link {interface}") == f"{interface}\n"
+
+
+@both
+@row("DLADM-ETHERSTUB-01", "dladm(8), create-etherstub; dladm.c")
+def test_vnics_over_an_etherstub_hear_one_another_and_nobody_else(host: Target) -> None:
+    stub, one, other = (f"confe{number}" for number in (next(NUMBERS), next(NUMBERS), next(NUMBERS)))
+    host.do(f"dladm create-etherstub -t {stub}")
+    try:
+        assert "object already exists" in host.fails(f"dladm create-etherstub -t {stub}")
+        assert host.do(f"dladm show-link -p -o class {stub}") == "etherstub\n"
+        assert stub in host.do("dladm show-etherstub").split()
+        assert stub not in host.do("dladm show-phys -p -o link; ipadm show-if -p -o ifname").split()
+        host.do(f"dladm create-vnic -t -l {stub} {one}; dladm create-vnic -t -l {stub} {other}")
+        host.fails(f"dladm delete-etherstub -t {stub}")
+    finally:
+        host.do(f"dladm delete-vnic -t {one}; dladm delete-vnic -t {other}; dladm delete-etherstub -t {stub}")
+    host.fails(f"dladm show-link {stub}")
+
+
+# ---- ifconfig
+
+
+@both
+@row("IFCONFIG-01", "ifconfig(8), addif, removeif")
+def test_addif_makes_a_logical_interface(host: Target, interface: str) -> None:
+    host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
+    assert "Created new logical interface" in host.do(f"ifconfig {interface} addif 192.0.2.20/24 up")
+    host.until(f"ifconfig {interface}:1 | grep 192.0.2.20")
+    assert "192.0.2.20" in host.do("ipadm show-addr -p -o addr")
+    host.do(f"ifconfig {interface} removeif 192.0.2.20")
+    host.fails(f"ifconfig {interface}:1")
+
+
+@row("IFCONFIG-02", "ifconfig(8), a name that is none")
+def test_ifconfig_says_what_it_does_not_know(host: Target) -> None:
+    said = host.run("ifconfig ghost0")
+    assert said.status == 1
+    assert re.match(r"ifconfig: (status: SIOCGLIFFLAGS: )?ghost0: no such interface", said.err + said.out)
+
+
+# ---- route monitor
+
+
+def heard(host: Target, path: str, *changes: str) -> str:
+    """What `route -n monitor` prints while the changes are made, each told before the next."""
+    host.do(f"sh -c 'exec route -n monitor > {path} 2>&1 &'; sleep 1")
+    try:
+        for change in changes:
+            size = host.do(f"wc -c < {path}").strip()
+            host.do(change)
+            host.until(f"[ `wc -c < {path}` -gt {size} ]")
+    finally:
+        host.run("kill `ps -eo pid,args | awk '/route -n monito[r]/ { print $1 }'`")
+    return host.do(f"cat {path}")
+
+
+@both
+@row("ROUTE-MONITOR-01", "route.c, rtmonitor, print_rtmsg; ip_rts.c, ip_rts_newaddrmsg")
+def test_route_monitor_tells_at_once_of_an_address_that_comes_and_goes(host: Target, interface: str) -> None:
+    said = heard(host, f"/var/tmp/conf-{interface}", f"ipadm create-addr -t -T static -a {A} {interface}/v4",
+                 f"ipadm delete-addr {interface}/v4")
+    kinds = re.findall(r"^(RTM_\w+): address being brought (\w+) on iface: len \d+, metric \d+, flags:", said, re.M)
+    assert kinds[0] == ("RTM_NEWADDR", "up") and kinds[-1] == ("RTM_DELADDR", "down")
+    assert re.search(r"^RTM_DELADDR: .*\nsockaddrs: <NETMASK,IFP,IFA,BRD>\n"
+                     rf" 255\.255\.255\.0 {interface}:[0-9a-f.]+ 192\.0\.2\.10 ", said, re.M)
+
+
+@row("ROUTE-MONITOR-02", "route.c, RTM_IFINFO; ip_rts.c, ip_rts_ifmsg")
+def test_route_monitor_tells_of_an_interface_that_comes_up(host: Target, link: str) -> None:
+    said = heard(host, f"/var/tmp/conf-{link}", f"ipadm create-ip -t {link}; "
+                 f"ipadm create-addr -t -T static -a {A} {link}/v4")
+    assert re.search(rf"^RTM_IFINFO: iface status change: len \d+, if# \d+, flags:<UP,.*\nsockaddrs: <IFP>\n {link}",
+                     said, re.M)
+
+
+# ---- arp
+
+
+@both
+@row("ARP-01", "arp(8); RFC 5227, 2.3: announcing an address")
+def test_arp_names_who_has_taken_an_address(host: Target, interface: str) -> None:
+    other = host.second()
+    if other is None:
+        pytest.skip("there is no second host here")
+    over = other.do("dladm show-phys -p -o link | head -1").strip()
+    host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
+    settled(host, f"{interface}/v4")
+    assert host.run("arp 192.0.2.99") == (1, "192.0.2.99 (192.0.2.99) -- no entry\n", "")
+    for mac in ("2:8:20:11:22:31", "2:8:20:11:22:32"):
+        taker = f"confa{next(NUMBERS)}"
+        other.do(f"dladm create-vnic -t -l {over} -m {mac} {taker}; ipadm create-ip -t {taker}; "
+                 f"ipadm create-addr -t -T static -a 192.0.2.99/24 {taker}/v4")
+        settled(other, f"{taker}/v4")
+        try:
+            host.until("ping 192.0.2.99 1")
+            host.until(f"arp 192.0.2.99 | grep -w 'at {mac}'")
+        finally:
+            other.do(f"ipadm delete-ip {taker}; dladm delete-vnic -t {taker}")
+
+
+@both
+@row("ARP-02", "arp.c, get: permanent, published")
+def test_arp_names_this_host_for_its_own_address(host: Target, interface: str) -> None:
+    host.do(f"ipadm create-addr -t -T static -a {A} {interface}/v4")
+    settled(host, f"{interface}/v4")
+    mac = host.do(f"dladm show-vnic -p -o macaddress {interface}").strip().replace("\\", "")
+    assert host.do("arp 192.0.2.10").startswith(f"192.0.2.10 (192.0.2.10) at {mac} permanent published")

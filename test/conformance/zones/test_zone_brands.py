@@ -1,0 +1,194 @@
+"""What the scripts of a zone's brand do when it is attached, halted and detached."""
+import re
+from typing import Iterator
+
+import pytest
+
+from conformance.rows import illumos, row, solaris
+from conformance.target import Target
+from conformance.zone import Zone
+
+ZBE = "org.opensolaris.libbe:parentbe"
+
+
+class Pooled(Zone):
+    """A zone on a pool of its own, which both hosts see."""
+
+    def __init__(self, host: Target, other: Target, name: str) -> None:
+        super().__init__(host, name)
+        self.other, self.path = other, f"/conf-zp/{name}"
+
+    def on(self, host: Target) -> "Pooled":
+        """Detached, its pool taken over, and configured there."""
+        self.host.do("zpool export conf-zp")
+        host.do("zpool import -o cachefile=none conf-zp")
+        there = Pooled(host, self.host, self.name)
+        if host.run(f"zoneadm -z {self.name} list").status:
+            there.configure()
+        return there
+
+    def environments(self) -> int:
+        return len(re.findall(r"ROOT/[^/\n]+$", self.host.do("zfs list -H -r -o name conf-zp"), re.M))
+
+    def note(self, text: str) -> None:
+        self.host.do(f"echo {text} >> {self.path}/root/root/notes")
+
+    def notes(self) -> "list[str]":
+        return self.host.do(f"cat {self.path}/root/root/notes").split()
+
+
+@pytest.fixture
+def pooled(host: Target) -> Iterator[Pooled]:
+    other = host.second()
+    if other is None or host.spare_disk is None:
+        pytest.skip("there is no second host with the same disks")
+    zone = Pooled(host, other, "conf-pooled")
+    host.do(f"zpool create -f -o cachefile=none conf-zp {host.spare_disk}")
+    zone.configure()
+    zone.adm("install")
+    yield zone
+    for one in (host, other):
+        one.run("zoneadm -z conf-pooled halt")
+        one.run("zoneadm -z conf-pooled detach")
+        one.run("zonecfg -z conf-pooled delete -F")
+        one.run("zpool destroy -f conf-zp")
+
+
+@solaris
+@row("ZONE-SOLARIS-ATTACH-01", "Creating and Using Oracle Solaris Zones, About Orphaned Zone Boot Environments")
+def test_each_host_keeps_a_boot_environment_of_its_own_and_with_it_old_data(pooled: Pooled) -> None:
+    pooled.adm("boot")
+    pooled.note("first")
+    pooled.adm("halt")
+    pooled.adm("detach")
+    there = pooled.on(pooled.other)
+    there.adm("attach")
+    there.adm("boot")
+    there.note("second")
+    there.adm("halt")
+    there.adm("detach")
+    back = there.on(pooled.host)
+    back.adm("attach")
+    assert back.notes() == ["first"] and back.environments() == 2
+
+
+@solaris
+@row("ZONE-SOLARIS-ATTACH-02", "the same, attach-last-booted-zbe and deny-zbe-clone")
+def test_the_one_last_booted_is_taken_over_as_it_is(pooled: Pooled) -> None:
+    zone = pooled
+    for number in range(3):
+        zone.adm("boot")
+        zone.note(str(number))
+        zone.adm("halt")
+        zone.adm("detach")
+        zone = zone.on(zone.other)
+        zone.adm("attach -x attach-last-booted-zbe -x deny-zbe-clone")
+        assert zone.notes() == [str(n) for n in range(number + 1)] and zone.environments() == 1
+
+
+@solaris
+@row("ZONE-KZ-ATTACH-01", "Creating and Using Oracle Solaris Kernel Zones, Storage Information From Host Data")
+def test_a_kernel_zone_that_another_host_has_is_taken_by_force_alone(host: Target, zone_name: str) -> None:
+    other = host.second()
+    if other is None or host.spare_disk is None:
+        pytest.skip("there is no second host with the same disks")
+    host.do(f"zonecfg -z {zone_name} 'create -b; set brand=solaris-kz; set zonepath={host.zones}/{zone_name}; "
+            f"add device; set storage=dev:{host.spare_disk}; set bootpri=0; end; add keysource; set raw=k1; end'")
+    host.do(f"mkdir -p {host.zones}; zoneadm -z {zone_name} install && zoneadm -z {zone_name} boot")
+    other.do(f"mkdir -p {host.zones}; chmod 700 {host.zones}")
+    other.do(f"zonecfg -z {zone_name} -f -", host.do(f"zonecfg -z {zone_name} export"))
+    try:
+        assert f"zone {zone_name} is in use by host" in other.fails(f"zoneadm -z {zone_name} attach")
+        assert other.do(f"zoneadm -z {zone_name} list -p").split(":")[2] == "unavailable"
+        other.do(f"zoneadm -z {zone_name} attach -x force-takeover && zoneadm -z {zone_name} boot")
+        host.do(f"zoneadm -z {zone_name} halt")
+        assert "in use by host" in host.fails(f"zoneadm -z {zone_name} boot")
+    finally:
+        for one in (host, other):
+            one.run(f"zoneadm -z {zone_name} halt; zoneadm -z {zone_name} uninstall -F")
+            one.run(f"zonecfg -z {zone_name} delete -F")
+
+
+@illumos
+@row("ZONE-IPKG-ATTACH-01", "omniosorg/pkg5, ipkg/attach and shared/log.ksh")
+def test_why_an_attach_is_refused_stands_in_a_log_file_alone(host: Target, zone: Zone) -> None:
+    zone.adm("detach")
+    host.do(f"cp {zone.path}/root/etc/release /var/tmp/release; echo older > {zone.path}/root/etc/release")
+    said = host.run(f"zoneadm -z {zone.name} attach")
+    assert (said.status, said.out, said.err) == (1, "", "")
+    assert "retry with the -u flag" in host.do(f"cat /var/tmp/{zone.name}.attach_log.*; rm /var/tmp/*.attach_log.*")
+    zone.adm("attach -u")
+
+
+@illumos
+@row("ZONE-IPKG-ATTACH-02", "omniosorg/pkg5, ipkg/attach: pkg goes to no earlier version")
+def test_a_zone_with_later_packages_than_the_host_is_not_attached(host: Target, zone: Zone) -> None:
+    zone.adm("detach")
+    release = f"{zone.path}/root/etc/release"
+    host.do(f"cp {release} /var/tmp/release; sed 's/r151/r951/' /var/tmp/release > {release}")
+    zone.fails("attach")
+    zone.fails("attach -u")
+    host.do(f"cp /var/tmp/release {release}; rm -f /var/tmp/*.attach_log.*")
+    zone.adm("attach")
+
+
+@solaris
+@row("ZONE-KZ-KEY-01", "Creating and Using Oracle Solaris Kernel Zones, Host Data and Host ID: keysource")
+def test_a_kernel_zone_is_no_others_whose_configuration_has_another_key(host: Target, zone_name: str) -> None:
+    other = host.second()
+    if other is None or host.spare_disk is None:
+        pytest.skip("there is no second host with the same disks")
+    text = (f"create -b; set brand=solaris-kz; set zonepath={host.zones}/{zone_name}; add device; "
+            f"set storage=dev:{host.spare_disk}; set bootpri=0; end; add keysource; set raw=k1; end")
+    host.do(f"mkdir -p {host.zones}; zonecfg -z {zone_name} '{text}' && zoneadm -z {zone_name} install")
+    other.do(f"mkdir -p {host.zones}; chmod 700 {host.zones}; zonecfg -z {zone_name} '{text.replace('k1', 'k2')}'")
+    try:
+        host.do(f"zoneadm -z {zone_name} detach")
+        other.fails(f"zoneadm -z {zone_name} attach")
+        other.fails(f"zoneadm -z {zone_name} attach -x force-takeover")
+        host.do(f"zoneadm -z {zone_name} attach")
+    finally:
+        for one in (host, other):
+            one.run(f"zoneadm -z {zone_name} uninstall -F; zonecfg -z {zone_name} delete -F")
+
+
+@illumos
+@row("ZONE-IPKG-DETACH-01", "omniosorg/pkg5, ipkg/detach")
+def test_a_detach_removes_what_the_zone_knows_of_its_host(host: Target, zone: Zone) -> None:
+    host.do(f"test -d {zone.path}/root/var/pkg/linked")
+    zone.adm("detach")
+    host.fails(f"test -e {zone.path}/root/var/pkg/linked")
+
+
+@illumos
+@row("ZONE-HALT-LAST-01", "zoneadmd.c, zone_halt and zone_wait_shutdown")
+def test_a_halt_waits_for_the_last_script_of_the_brand_and_a_shutdown_does_not(pooled: Pooled) -> None:
+    pooled.adm("boot")
+    pooled.adm("shutdown")
+    assert pooled.state() == "installed"
+    pooled.adm("halt")
+    pooled.adm("detach")
+
+
+@illumos
+@row("ZONE-SHUTDOWN-TWICE-01", "zoneadmd.c, zone_graceful_shutdown")
+def test_a_second_shutdown_is_refused_while_the_first_goes_on(host: Target, zone: Zone) -> None:
+    zone.adm("boot")
+    host.until(f"[ \"`svcs -z {zone.name} -Ho state milestone/multi-user-server`\" = online ]")
+    both = host.run(f"zoneadm -z {zone.name} shutdown & zoneadm -z {zone.name} shutdown; wait")
+    assert "shutdown already in progress" in both.err
+    host.until(f"zoneadm -z {zone.name} list -p | grep :installed:")
+
+
+@illumos
+@row("ZONE-BHYVE-HALT-01", "omniosorg/pkg5, bhyve/support: it waits 1800 s")
+def test_a_halt_waits_for_a_virtual_machine_that_hangs_until_its_process_is_killed(host: Target,
+                                                                                   zone_name: str) -> None:
+    host.do(f"zonecfg -z {zone_name} 'create -b; set brand=bhyve; set zonepath={host.zones}/{zone_name}'")
+    host.do(f"zoneadm -z {zone_name} install && touch {host.zones}/{zone_name}/root/etc/hangs && "
+            f"zoneadm -z {zone_name} boot")
+    try:
+        host.do(f"zoneadm -z {zone_name} halt & sleep 1; kill -0 $! && pkill -KILL -z {zone_name} bhyve; wait $!")
+        assert host.do(f"zoneadm -z {zone_name} list -p").split(":")[2] == "installed"
+    finally:
+        host.run(f"pkill -KILL -z {zone_name} bhyve; zoneadm -z {zone_name} uninstall -F")

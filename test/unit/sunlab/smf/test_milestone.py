@@ -1,0 +1,43 @@
+"""In which order a host that leaves for another milestone disables what does not belong there."""
+from typing import List
+
+from sunlab.smf.milestone import leaves
+from sunlab.smf.restarter.spec import Spec
+from unit.sunlab.smf.smf_world import World, fmri, needs
+
+
+def order_of(world: World) -> List[str]:
+    """Each step's instances; the world disables them before the next."""
+    steps, outside = [], set(world.machine.units)
+    while outside:
+        exposed = leaves(world.machine.graph, outside)
+        assert exposed, outside
+        outside.difference_update(exposed)
+        steps.append(" ".join(name[10:-8] for name in exposed))
+        for name in exposed:
+            world.disable(name[10:-8])
+    return steps
+
+
+def test_who_is_depended_on_is_disabled_last_whatever_its_dependents_do_when_it_restarts() -> None:
+    world = World().load(
+        coordinator=Spec(), data=Spec(dependencies=(needs("coordinator"),)),
+        group=Spec(dependencies=(needs("data", restart_on="restart"),)), alone=Spec())
+    assert order_of(world) == ["alone group", "data", "coordinator"]
+
+
+def test_one_that_waits_is_disabled_before_what_it_waits_for_and_one_that_is_excluded_waits_for_nobody() -> None:
+    world = World().load(
+        first=Spec(), waits=Spec(dependencies=(needs("first", "absent"),)),
+        other=Spec(dependencies=(needs("never", grouping="exclude_all"),)), never=Spec())
+    assert world.state("waits") == "offline"
+    assert order_of(world) == ["never other waits", "first"]
+
+
+def test_a_stop_that_takes_its_time_is_waited_for() -> None:
+    world = World().load(first=Spec(), second=Spec(dependencies=(needs("first"),)))
+    world.auto = False
+    world.disable("second")
+    assert leaves(world.machine.graph, {fmri("first")}) == []
+    world.done()
+    assert leaves(world.machine.graph, {fmri("first")}) == [fmri("first")]
