@@ -1,12 +1,14 @@
 """Explore the model of ledger, authority and lease whole, with every guard and with each one left out.
 
-    python test/model/check.py [--deep] [--jobs N] [GUARD ...]
+    python test/model/check.py [--deep] [--record] [--jobs N] [GUARD ...]
 
 Needs Debian's spin and gcc. With all guards no assertion may fail; with any one left out, one must. Exit status 1 if
 that is not so; the shortest story of an unexpected failure is printed. --deep explores larger instances (minutes,
-some GB of memory).
+some GB of memory). --record notes what was found in explored.txt, by which the tests know a model that has not changed
+since it was explored.
 """
 import argparse
+import hashlib
 import re
 import shutil
 import subprocess
@@ -21,6 +23,12 @@ from typing import Dict, List, Optional, Tuple
 MODEL = Path(__file__).with_name("sundog.pml")
 SMALL = {"L": 3, "A": 1, "DELAY": 1}
 LARGE = {"L": 4, "A": 2, "DELAY": 2}
+#: A line for each instance that was explored: its digest, "holds" or "fails", its number of states, what it was.
+EXPLORED = Path(__file__).with_name("explored.txt")
+SPIN = ["spin", "-a"]
+COMPILE = ["gcc", "-w", "-O2", "-DSAFETY", "-DCOLLAPSE", "-DMEMLIM=8000", "-o", "pan", "pan.c"]
+#: -w: size of the hash table; breadth does not matter, depth does: no branch may be cut off.
+EXPLORE = ["./pan", "-m1000000", "-w24"]
 
 #: What is explored whole: changes of the ledger, restarts, ballots.
 WHOLE: List[Dict[str, int]] = [
@@ -58,6 +66,10 @@ GUARDS: Dict[str, Tuple[str, Dict[str, int]]] = {
 }
 
 
+#: Lines for explored.txt.
+FOUND: List[str] = []
+
+
 @dataclass
 class Run:
     failed: bool
@@ -66,20 +78,36 @@ class Run:
     story: str = ""
 
 
-def explore(defines: Dict[str, int], without: Optional[str] = None, within_s: float = 1800) -> Run:
-    """Explore one instance. Raises RuntimeError when it could not be explored to its end."""
+def words_of(defines: Dict[str, int], without: Optional[str] = None) -> List[str]:
     words = [f"-D{name}={value}" for name, value in defines.items()]
     if without == "GUARD":
         words.append("-DGUARD=0")
     elif without is not None:
         words.append(f"-DWITHOUT_{without}")
+    return words
+
+
+def digest(defines: Dict[str, int], without: Optional[str] = None) -> str:
+    """Of all that an exploration's result depends on."""
+    commands = [*SPIN, *words_of(defines, without), *COMPILE, *EXPLORE]
+    return hashlib.sha256(MODEL.read_bytes() + "\0".join(commands).encode()).hexdigest()[:16]
+
+
+def recorded(defines: Dict[str, int], without: Optional[str] = None) -> Optional[bool]:
+    """Did an assertion fail when just this was explored? None: it has changed since, or never was."""
+    rows = [line.split() for line in EXPLORED.read_text().splitlines()] if EXPLORED.exists() else []
+    return next((row[1] == "fails" for row in rows if row[0] == digest(defines, without)), None)
+
+
+def explore(defines: Dict[str, int], without: Optional[str] = None, within_s: float = 1800) -> Run:
+    """Explore one instance. Raises RuntimeError when it could not be explored to its end."""
+    words = words_of(defines, without)
     with tempfile.TemporaryDirectory() as place:
         began = time.monotonic()
         shutil.copy(MODEL, place)       # spin looks for a trail beside the model
-        _run(place, ["spin", "-a", *words, MODEL.name])
-        _run(place, ["gcc", "-w", "-O2", "-DSAFETY", "-DCOLLAPSE", "-DMEMLIM=8000", "-o", "pan", "pan.c"])
-        # -w: size of the hash table; breadth does not matter, depth does: no branch may be cut off.
-        said = _run(place, ["./pan", "-m1000000", "-w24"], within_s)
+        _run(place, [*SPIN, *words, MODEL.name])
+        _run(place, COMPILE)
+        said = _run(place, EXPLORE, within_s)
         errors, states = re.search(r"errors: (\d+)", said), re.search(r"(\d+(?:\.\d+e\+\d+)?) states, stored", said)
         if errors is None or states is None or "max search depth too small" in said or "out of memory" in said:
             raise RuntimeError(f"spin did not come to an end with {' '.join(words)}:\n{said}")
@@ -98,6 +126,7 @@ def _run(place: str, argv: List[str], within_s: float = 600) -> str:
 def whole(defines: Dict[str, int]) -> Tuple[bool, str]:
     run = explore(defines)
     what = " ".join(f"{name}={value}" for name, value in defines.items())
+    FOUND.append(f"{digest(defines)} {'fails' if run.failed else 'holds'} {run.states} {what}")
     verdict = "an assertion FAILS" if run.failed else "holds"
     return not run.failed, f"all guards, {what}: {verdict}; {run.states} states, {run.took_s:.0f} s" \
         + (f"\n{run.story}" if run.failed else "")
@@ -106,6 +135,7 @@ def whole(defines: Dict[str, int]) -> Tuple[bool, str]:
 def missed(guard: str) -> Tuple[bool, str]:
     text, defines = GUARDS[guard]
     run = explore(defines, guard)
+    FOUND.append(f"{digest(defines, guard)} {'fails' if run.failed else 'holds'} {run.states} without {guard}")
     verdict = "missed at once" if run.failed else "NOT MISSED"
     return run.failed, f"without {guard} ({text}): {verdict}; {run.states} states, {run.took_s:.0f} s"
 
@@ -114,6 +144,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("guards", nargs="*", metavar="GUARD", help="only these, left out")
     parser.add_argument("--deep", action="store_true")
+    parser.add_argument("--record", action="store_true")
     parser.add_argument("--jobs", type=int, default=2)
     arguments = parser.parse_args()
     unknown = [guard for guard in arguments.guards if guard not in GUARDS]
@@ -126,6 +157,9 @@ def main() -> int:
             for good, text in answers:
                 right = right and good
                 print(text, flush=True)     # noqa: T201
+    if arguments.record:
+        old = EXPLORED.read_text().splitlines() if EXPLORED.exists() and arguments.guards else []
+        EXPLORED.write_text("".join(f"{line}\n" for line in sorted({*old, *FOUND}, key=lambda line: line.split()[2:])))
     return 0 if right else 1
 
 

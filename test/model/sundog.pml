@@ -1,5 +1,5 @@
 /*
- * Ledger, authority and lease of Sundog (docs/architecture.md, Safety), small enough to be explored whole.
+ * Ledger, authority and lease of Sundog (docs/developer/timing.md), small enough to be explored whole.
  *
  * Two nodes may lead and own one group; three holders vote: one in each node, and a third. Time passes in ticks; every
  * instant is kept as an age or as a rest, so that states repeat. It begins with node 0 as an acknowledged leader.

@@ -5,9 +5,9 @@ higher ballot (Gafni & Lamport, 2003: phase 2). A value accepted by a majority o
 """
 from typing import Callable, Dict, Iterable, List, Mapping, Optional, Set, Tuple
 
-from sundog.core import voters
-from sundog.core.frames import Ballot, Block
-from sundog.core.ledger import Ledger
+from sundog.core.ledger.frames import Ballot, Block
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.vote import voters
 
 
 class Forked(Exception):

@@ -12,14 +12,15 @@ import shutil
 import subprocess
 import sys
 from pathlib import Path
-from typing import List
+from typing import Dict, List
 
 TOP = Path(__file__).resolve().parents[2]
 _SEEDS = "0:1"
 #: What a step goes through. The rest stays as it is; mypyc cannot compile all of it.
-_HOT = ("sundog/config/model", "sundog/core/*", *(f"simulation/{name}" for name in (
-    "timeline", "wire", "machine", "host", "storage", "smf", "world", "invariants", "health", "pings", "memory",
-    "devices", "looking", "ballots", "layout")))
+_HOT = ("sundog/config/model", "sundog/core/*", "sundog/core/*/*", *(f"simulation/{name}" for name in (
+    "timeline", "world", "invariants", "ballots", "layout", "cures")), *(f"simulation/hardware/{name}" for name in (
+    "wire", "machine", "host", "storage", "smf", "instance", "health", "pings", "memory", "devices", "looking",
+    "ills")))
 _HEAD = """
 from typing import Any, ClassVar, Dict, Final, Optional
 from dataclasses import make_dataclass
@@ -89,15 +90,16 @@ def _write_out(node: ast.ClassDef) -> None:
     fields = [one for one in node.body if isinstance(one, ast.AnnAssign) and "ClassVar" not in ast.unparse(one)]
     lazy = [one for one in node.body if isinstance(one, ast.FunctionDef)
             and any(ast.unparse(by) == "cached_property" for by in one.decorator_list)]
-    lines = [f"__dataclass_fields__: ClassVar[Any] = make_dataclass('_', {[ast.unparse(one.target) for one in fields]})"
-             ".__dataclass_fields__", f"def __init__(self, {', '.join(map(_argument, fields))}) -> None:",
+    lines = ["__dataclass_fields__: ClassVar[Any] = "
+             f"make_dataclass('_', [{', '.join(map(_shown, fields))}]).__dataclass_fields__",
+             f"def __init__(self, {', '.join(map(_argument, fields))}) -> None:",
              *(f"    {_kept(one)}" for one in fields), "    self._made: Dict[str, Any] = {}" if lazy else "    pass"]
     for one in lazy:
         lines += ["@property", f"def {one.name}(self) -> {ast.unparse(one.returns)}:",
                   f"    if '{one.name}' not in self._made: self._made['{one.name}'] = self._make_{one.name}()",
                   f"    return self._made['{one.name}']"]
         one.name, one.decorator_list = f"_make_{one.name}", []
-    names = [ast.unparse(one.target) for one in fields]
+    names = [ast.unparse(one.target) for one in fields if _given(one).get("compare") != "False"]
     same = [f"(self.{name} is other.{name} or self.{name} == other.{name})" for name in names]
     lines += ["def __eq__(self, other: object) -> bool:",
               f"    return isinstance(other, {node.name}) and {' and '.join(same) or 'True'}"]
@@ -107,21 +109,28 @@ def _write_out(node: ast.ClassDef) -> None:
     node.body = [one for one in node.body if one not in fields] + ast.parse("\n".join(lines)).body
 
 
-def _factory(field: ast.AnnAssign) -> str:
-    """What makes the default, if something does."""
+def _given(field: ast.AnnAssign) -> Dict[str, str]:
+    """The arguments of dataclasses.field, where it has its default from there."""
     made = isinstance(field.value, ast.Call) and ast.unparse(field.value.func) == "field"
-    return ast.unparse(field.value.keywords[0].value) if made else ""
+    return {str(one.arg): ast.unparse(one.value) for one in field.value.keywords} if made else {}
+
+
+def _shown(field: ast.AnnAssign) -> str:
+    """For make_dataclass; what a field's metadata say is looked up there."""
+    name = ast.unparse(field.target)
+    return f"({name!r}, Any, {ast.unparse(field).partition(' = ')[2]})" if "metadata" in _given(field) else repr(name)
 
 
 def _argument(field: ast.AnnAssign) -> str:
-    if _factory(field):
+    if _given(field):
         return f"{ast.unparse(field.target)}: Optional[{ast.unparse(field.annotation)}] = None"
     return ast.unparse(field)
 
 
 def _kept(field: ast.AnnAssign) -> str:
-    name, make = ast.unparse(field.target), _factory(field)
-    value = f"{make}() if {name} is None else {name}" if make else name
+    name, given = ast.unparse(field.target), _given(field)
+    default = given["default"] if "default" in given else f"{given.get('default_factory')}()"
+    value = f"{default} if {name} is None else {name}" if given else name
     return f"self.{name}: {ast.unparse(field.annotation)} = {value}"
 
 

@@ -17,13 +17,14 @@ from simulation import scenarios
 from simulation.invariants import Broken
 from simulation.trial import trial
 
-_PROFILES = ("mixed", "disks", "partitions", "operators", "hosts", "votes", "clocks", "fences", "pings", "calm")
+_PROFILES = ("mixed", "disks", "partitions", "operators", "hosts", "votes", "clocks", "fences", "pings", "calm", "ill",
+             "members")
 _STORM_S = 60.0
 _STORMS_FIRST = 10
 #: Tests of a world with the core in it; not those of the judges, and no storms.
 _TESTS = ("scenarios", "leaving", "configurations", "namesakes", "late", "stale", "returns", "life", "fencing",
           "voters", "timeouts", "passive_holders", "links", "arbiter", "leaderless", "reservations", "elected",
-          "ordinary", "pauses")
+          "ordinary", "pauses", "ill", "members")
 _NOT = ("storms", "thirty_two")
 
 Found = Tuple[Optional[str], str]               # rule, where
@@ -79,7 +80,7 @@ def tests(cpu_s: float, only: str = "", of: Sequence[str] = _TESTS) -> Found:
     here, watch = Path(__file__).parent, Watch(cpu_s, only)
     quiet = ["-p", "no:cacheprovider", "-p", "no:terminal"]
     pytest.main(["-x", *quiet, "-c", "/dev/null", f"--rootdir={here}", "--import-mode=importlib",
-                 *(str(here / f"test_{name}.py") for name in of)], plugins=[watch])
+                 *(str(next(here.glob(f"*/test_{name}.py"))) for name in of)], plugins=[watch])
     return watch.found
 
 

@@ -1,7 +1,7 @@
 """What must hold in every world after every step. Judged from the outside: from disks, power, clocks and resources.
 
 I1  no group is active on two machines that can write
-I2  no group is active without a deadline in failfast, and no deadline is later than the lease allows
+I2  no group is active without a deadline in failfast, unless detached; no deadline is later than the lease allows
 I3  the ledger never forks, never goes back on a node, and nobody takes for chosen what no majority holds
 I4  epochs grow with every activation and are never shared
 I5  nothing starts without a permit that the newest ledger bears out; -f only when the previous importer cannot write
@@ -13,27 +13,31 @@ I10 where the fence is required, no group is taken from a boot that is not known
     an operator's word, or followed by a later boot of the same host
 I11 a new leader waits for every lease that an earlier one can have granted
 I12 a node gives its ledger up for another only when nothing is active there
+M1  what is suspended neither starts nor is sent elsewhere, and nothing starts on a drained node
 """
 from typing import TYPE_CHECKING, Dict, Iterable, List, Optional, Sequence, Set, Tuple
 
 from simulation.ballots import Ballots, Forked
-from simulation.lanes import Line
+from simulation.drawn import rules
+from simulation.hardware.lanes import Line
+from simulation.hardware.storage import Partition, Pool
 from simulation.script import Script
-from simulation.storage import Partition, Pool
-from sundog.core import effects, frames
-from sundog.core.effects import Permit, Stored
-from sundog.core.frames import Block
-from sundog.core.ledger import LEGAL, OFFLINE, ONLINE, STARTING, STOP_FAILED, GroupEntry, Ledger
+from sundog.config.model import Timing
+from sundog.core.ledger import effects, frames
+from sundog.core.ledger.effects import Permit, Stored
+from sundog.core.ledger.frames import Block
+from sundog.core.ledger.ledger import LEGAL, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
+from sundog.core.ledger.upkeep import held
 from sundog.core.node import Node
 
 if TYPE_CHECKING:
-    from simulation.machine import Machine
+    from simulation.hardware.machine import Machine
     from simulation.world import World
 
 NEVER = float("-inf")
 _AGE_DRIFT = 0.11                       # two clocks, 5 % off each
 #: What two nodes with a ping arbiter give up: their ledger may fork, and is judged by what it leads to alone.
-WEAK = frozenset({"I3", "I4", "I5 permit", "I6", "I7", "I8", "I10", "I11"})
+WEAK = frozenset({"I3", "I4", "I5 permit", "I6", "I7", "I8", "I10", "I11", "M1"})
 
 
 class Broken(AssertionError):
@@ -47,7 +51,7 @@ class Broken(AssertionError):
 
     @property
     def rule(self) -> str:
-        """What broke: I1 to I12, L1, L2, or a word."""
+        """What broke: I1 to I12, L1, L2, R1 to R5, or a word."""
         return str(self).partition(":")[0]
 
 
@@ -121,17 +125,10 @@ class Invariants:
     def deadline_set(self, machine: "Machine") -> None:
         active = machine.smf.active if machine.smf else []
         if machine.deadline is None:
-            if active:
+            if active and not self._is_detached(machine):
                 self.fail("I2", f"{machine.key} disarms failfast while {active} is active")
             return
-        timing = machine.timing
-        now = machine.clock.read()
-        if machine.deadline > now + timing.timeout_s - timing.guard_s + 1e-6:
-            self.fail("I2", f"{machine.key} sets its deadline {machine.deadline - now:.3f} s ahead")
-        # A leader's own lease is by its last probe that a majority acknowledged, and outlasts its leadership.
-        leads_until = NEVER if machine.node is None else machine.node.leads_until
-        probed_at = max(self._led_until.get(machine.key, NEVER), leads_until) - timing.authority_s
-        bound = max(self._lease_bound.get(machine.key, NEVER), probed_at + timing.timeout_s - timing.guard_s, now)
+        bound = max(self._lease_bound.get(machine.key, NEVER), machine.clock.read())
         if machine.deadline > bound + 1e-6:
             self.fail("I2", f"{machine.key} sets its deadline {machine.deadline - bound:.3f} s beyond its lease")
 
@@ -144,7 +141,7 @@ class Invariants:
             entry = self.latest.groups.get(group, GroupEntry())
             if (entry.owner, entry.boot_id) != (machine.name, machine.boot_id) or entry.state == OFFLINE:
                 self.fail("I8", f"{leader} grants {machine.key} a lease while {group} is active there without right")
-        timing = machine.timing
+        timing = Timing(grant.lease_s) if grant.lease_s else machine.timing
         until = grant.sent_at + timing.timeout_s - timing.guard_s
         acknowledged_at = self._acknowledged_at.get(leader, NEVER)
         # An instant from before a pause with the clock has no true time any more.
@@ -153,7 +150,15 @@ class Invariants:
         # One that ran out on its way, as to a host that was frozen, is no lease; its leader may have died since.
         if known and machine.clock.read() < until and machine.clock.true(until) > acknowledged_at + timing.timeout_s:
             self.fail("I2", f"{leader} grants {machine.key} a lease beyond what its own last acknowledged probe allows")
+        if answers:
+            self._leased(machine, until)
+
+    def _leased(self, machine: "Machine", until: float) -> None:
         self._lease_bound[machine.key] = max(self._lease_bound.get(machine.key, until), until)
+
+    def _is_detached(self, machine: "Machine") -> bool:
+        """By any chosen ledger that it knows: its groups may have been freed since, and I6 judges that."""
+        return machine.node is not None and machine.node.ledger.is_detached(machine.name, machine.boot_id)
 
     # ---- I3, I6: the ledger
 
@@ -223,8 +228,15 @@ class Invariants:
 
     def probed(self, machine: "Machine", now: float, until: float) -> None:
         """Before what a step asks for is carried out: it may grant leases by a new acknowledgement."""
-        probed_at = until - machine.timing.authority_s
-        if until > now and probed_at > machine.woke_at:
+        node = machine.node
+        if until <= now or node is None:
+            return
+        if until > now + Timing(node.voting.writer.own.timeout_s).authority_s + 1e-6:
+            self.fail("I11", f"{machine.key} means to lead for {until - now:.3f} s, longer than holders wait for it")
+        # A leader's own lease is by its last probe that a majority acknowledged, and outlasts its leadership.
+        probed_at, timing = node.voting.acknowledged_at, Timing(node.ledger.lease_s(node.cluster.timing))
+        self._leased(machine, probed_at + timing.timeout_s - timing.guard_s)
+        if probed_at > machine.woke_at:
             self._acknowledged_at[machine.name] = max(machine.clock.true(probed_at),
                                                       self._acknowledged_at.get(machine.name, NEVER))
 
@@ -236,8 +248,8 @@ class Invariants:
         if machine.unaware:
             return
         for other in self.world.machines.values():
-            paused = other.clock.read() < other.woke_at + other.timing.timeout_s
-            slack = float("inf") if other.unaware else machine.timing.guard_s if paused else 0.0
+            paused = other.clock.read() < other.woke_at + other.pace.timeout_s
+            slack = float("inf") if other.unaware else machine.pace.guard_s if paused else 0.0
             if other is not machine and other.node is not None and not other.frozen and not other.stalled \
                     and other.node.leads_until > other.clock.read() + slack:
                 self.fail("I7", f"{machine.key} begins to lead while {other.key} leads")
@@ -249,7 +261,7 @@ class Invariants:
         counts_from = machine.clock.true(node.voting.led_at)
         for name, probed_at in self._acknowledged_at.items():
             # A holder measures the age by its own clock: what that is off, the wait that follows is off the other way.
-            slack = max(machine.timing.guard_s, _AGE_DRIFT * (self.world.now - probed_at))
+            slack = max(machine.pace.guard_s, _AGE_DRIFT * (self.world.now - probed_at))
             if name != machine.name and probed_at > counts_from + slack:
                 self.fail("I11", f"{machine.key} leads and waits for leases from {counts_from:.3f} s on, but a "
                                  f"majority has acknowledged {name} at {probed_at:.3f} s")
@@ -266,6 +278,10 @@ class Invariants:
                 self._legal(name, old, entry)
                 self._freed(name, old, entry)
                 self._confirmed(name, old, entry, after)
+                self.world.cures.chosen(name, old, entry)
+        self._maintained(before, after)
+        for wrong in rules.wrong_starts(self.world.cluster, before, after):
+            self.fail("P1", wrong)
         for node, member in before.members.items():
             later = after.members.get(node, member)
             if later.boot_id != member.boot_id:
@@ -273,6 +289,19 @@ class Invariants:
                 if later.boot_id in self._past:
                     self.fail("I6", f"{node} goes back from {member.boot_id} to {later.boot_id}, an earlier boot")
         self.world.chosen(before, after)
+
+    def _maintained(self, before: Ledger, after: Ledger) -> None:
+        """M1."""
+        for name, entry in after.groups.items() if before.upkeep else ():
+            old = before.groups.get(name, GroupEntry())
+            starts = entry.epoch != old.epoch
+            if starts and after.upkeep.get(f"node {entry.owner}") == before.upkeep.get(f"node {entry.owner}", 0):
+                self.fail("M1", f"{name} starts on {entry.owner}, which is drained")
+            why = held(before.upkeep, name)
+            if why is None or held(after.upkeep, name) is None:
+                continue
+            if starts or (entry.state == STOPPING and old.state == ONLINE and entry.target):
+                self.fail("M1", f"{name} goes to {entry.target or entry.owner} ({entry.why}), though it is suspended")
 
     def _legal(self, name: str, old: GroupEntry, new: GroupEntry) -> None:
         wrong: Optional[str] = None
@@ -323,11 +352,12 @@ class Invariants:
     def online_once(self) -> List[str]:
         """What is not as the operator wants it: sentences, none when all is well."""
         wrong = []
-        for name, group in self.world.cluster.groups.items():
+        for name in self.world.cluster.groups:
             entry = self.latest.groups.get(name, GroupEntry())
             online = [machine.key for machine in self.world.active_on(name) if machine.can_write]
             failed = {failure.node for failure in entry.failures}
-            healthy = [node for node in group.nodes if node not in failed and self.world.is_up(node)]
+            healthy = [node for node in rules.open_nodes(self.world.cluster, self.latest, name)
+                       if node not in failed and self.world.is_up(node)]
             blocked = entry.state == STOP_FAILED and self.world.cluster.recovery.on_stop_failed == "block"
             wanted = entry.wanted == ONLINE and healthy and not blocked
             if wanted and not (len(online) == 1 and entry.state == ONLINE):
@@ -335,6 +365,7 @@ class Invariants:
                              f"({entry.why})")
             if entry.wanted == OFFLINE and online and not blocked:
                 wrong.append(f"{name} should be offline, it is active on {online}")
+            wrong += self.world.cures.wanting(name) if wanted and online else []
         return wrong
 
 

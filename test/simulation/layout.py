@@ -4,13 +4,13 @@ from random import Random
 from typing import Dict, Optional, Tuple, TypeVar
 from zlib import crc32
 
-from simulation.devices import Device, Disks
+from simulation.hardware.devices import Device, Disks
+from simulation.hardware.machine import Machine
+from simulation.hardware.pings import Pings
+from simulation.hardware.storage import Partition, Pools
+from simulation.hardware.wire import Wire
 from simulation.invariants import Invariants
-from simulation.machine import Machine
-from simulation.pings import Pings
-from simulation.storage import Partition, Pools
 from simulation.timeline import Clock, Timeline
-from simulation.wire import Wire
 from sundog.config.fields import Cidr, PoolName
 from sundog.config.model import (
     Cluster,
@@ -22,23 +22,26 @@ from sundog.config.model import (
     PingArbiter,
     Recovery,
     Resource,
+    Steps,
     Timing,
     WitnessHolder,
     ZooKeeperHolder,
 )
-from sundog.core import voters
+from sundog.core.vote import voters
 
 Made = TypeVar("Made", bound="Layout")
 
+_STEPS = Steps(restarts=2, restart_window_s=30.0, moves=1)
 _OVER_THE_NETWORK_S = 0.04              # half an exchange with a witness or an ensemble, at most
 
 
-def with_group(cluster: Cluster, name: str, order: Tuple[str, ...], pool: bool, failback: str) -> Cluster:
+def with_group(cluster: Cluster, name: str, order: Tuple[str, ...], pool: bool, failback: str,
+               steps: Steps = _STEPS) -> Cluster:
     """The same cluster with one more group: an address, and the pool under it unless there is none."""
     address = Cidr(f"fd00::{crc32(name.encode()) >> 16:x}:{crc32(name.encode()) & 0xffff:x}/64")
-    resources = [Resource("ip", "floating-ip", ("data",) if pool else (), (address,))]
+    resources = [Resource("ip", "floating-ip", ("data",) if pool else (), (address,), steps=steps)]
     if pool:
-        resources.insert(0, Resource("data", "zpool", (), (PoolName(name),)))
+        resources.insert(0, Resource("data", "zpool", (), (PoolName(name),), steps=steps))
     group = Group(name, order, tuple(resources), failback)
     return replace(cluster, groups={**cluster.groups, name: group})
 
@@ -92,12 +95,12 @@ class Layout:
         return self
 
     def group(self: Made, name: str, on: str = "", nodes: Tuple[str, ...] = (), pool: bool = True,
-              failback: str = "manual") -> Made:
+              failback: str = "manual", steps: Steps = _STEPS) -> Made:
         """A group that prefers `on`; it may run on `nodes`, by default on all."""
         order = nodes or tuple(self.cluster.nodes)
         if on:
             order = (on, *(node for node in order if node != on))
-        self.cluster = with_group(self.cluster, name, order, pool, failback)
+        self.cluster = with_group(self.cluster, name, order, pool, failback, steps)
         return self
 
     def recovery(self: Made, window_s: float = 3600.0, on_stop_failed: str = "fence",

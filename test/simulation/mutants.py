@@ -1,7 +1,7 @@
 """Takes each guard of the core away in turn and runs the simulator against what is left (mutation testing).
 
 A mutant that no seed and no scenario breaks within --cpu seconds must be explained in mutations/. What found a mutant
-the last time (docs/mutants.md) is tried first. Exit status 1 when one survives without an explanation.
+the last time (mutations/mutants.md) is tried first. Exit status 1 when one survives without an explanation.
 """
 import argparse
 import ctypes
@@ -26,18 +26,15 @@ TOP = Path(__file__).resolve().parents[2]
 #: Where the guards of a module are missed first.
 _LIKELY = {"fencing": "fencing", "fence_requests": "fencing", "voters": "voters", "electorate": "voters",
            "arbiter": "arbiter", "alone": "arbiter", "double": "arbiter", "jumps": "scenarios", "join": "namesakes",
-           "paxos": "pauses"}
+           "paxos": "pauses", "ills": "ill", "relief": "ill", "recovery": "ill", "agent": "ill", "moves": "ill",
+           "permits": "ill"}
 _PR_SET_PDEATHSIG = 1                   # prctl(2) of Linux
-_PARTS = ("__init__.py", "version.py", "errors.py", "config", "core")
 
 
 def mutant_tree(mutation: Mutation, directory: Path) -> Path:
     """A library with the core changed; returns what to put on PYTHONPATH."""
     lib = directory / "sundog"
-    lib.mkdir(parents=True)
-    for part in _PARTS:
-        source = TOP / "lib" / "sundog" / part
-        (shutil.copytree if source.is_dir() else shutil.copy)(source, lib / part)
+    shutil.copytree(TOP / "lib" / "sundog", lib)
     path = lib / "core" / f"{mutation.module}.py"
     path.write_text(mutation.applied(path.read_text()))
     return directory
@@ -73,7 +70,7 @@ def arguments_of() -> argparse.Namespace:
     parser.add_argument("--unexplained", action="store_true", help="those that must be found out")
     parser.add_argument("--cpu", type=float, default=600.0, help="seconds of CPU for each")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1)
-    parser.add_argument("--page", type=Path, default=TOP / "docs" / "mutants.md", help="the verdicts")
+    parser.add_argument("--page", type=Path, default=TOP / "test/simulation/mutations/mutants.md", help="the verdicts")
     parser.add_argument("--write", action="store_true", help="put the new verdicts into it")
     return parser.parse_args()
 

@@ -17,9 +17,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Dict, Iterator, List, Optional, Sequence, Set, Tuple
 
-from simulation import profiles
+from simulation.drawn import profiles
+from simulation.hardware.lanes import drawn
 from simulation.invariants import Broken
-from simulation.lanes import drawn
 from simulation.script import Script
 from simulation.shrink import shortest
 from simulation.trial import Result, replay, trial

@@ -4,7 +4,7 @@ test_mutants.py takes rules out, hunt.py guards. Each raises AssertionError (Bro
 """
 from typing import Callable, Optional, Tuple
 
-from simulation.faults import Storm
+from simulation.drawn.faults import Storm
 from simulation.trial import calm, trial, world_of
 from simulation.world import World
 
@@ -84,7 +84,7 @@ def disk_leader_cut_off() -> None:
 def stop_fails() -> None:
     world = three().settle().run(5)
     world.failing.add(("n1", "web", "stop"))
-    world.ask("move", "web", "n2")
+    world.ask("move-anyway", "web", "n2")
     world.run(until=lambda: world.online("web") == "n2")
 
 
@@ -96,7 +96,9 @@ def daemon_restarts() -> None:
 
 def group_fails_at_home() -> None:
     world = three().settle().run(5)
-    world.smf("n1").fail("web")
+    world.answered(world.ask("offline", "web"))
+    world.failing.add(("n1", "web", "start"))
+    world.run(5).ask("online", "web")
     world.run(30)
     assert world.online("web") == "n2", "the group was placed again where it had failed"
 

@@ -2,10 +2,10 @@
 from contextlib import contextmanager
 from typing import Callable, Iterator, List, Optional
 
-from simulation.machine import Machine
-from simulation.wire import Frame
+from simulation.hardware.machine import Machine
+from simulation.hardware.wire import Frame
 from simulation.world import World
-from sundog.core.frames import Body
+from sundog.core.ledger.frames import Body
 
 Wanted = Callable[[Machine, str, Body], bool]           # of the sender, the name that it is sent to, and what it says
 

@@ -2,13 +2,15 @@
 from dataclasses import dataclass, field, replace
 from typing import Dict, List, Optional, Sequence, Tuple
 
-from simulation import profiles
-from simulation.faults import Storm
-from simulation.health import Health
+from simulation.drawn import profiles
+from simulation.drawn.faults import Storm
+from simulation.drawn.profiles import world_of
+from simulation.hardware.health import Health
 from simulation.invariants import Broken
-from simulation.profiles import world_of
 from simulation.script import Fault, Script
 from simulation.world import World
+from sundog.config.model import DiskHolder
+from sundog.core.lead import retiming, upkeep
 
 #: After the last fault: reboots (23 s), a new leader, placement, slow methods that were under way (20 x 0.3 s each).
 CALM_S = 120.0
@@ -69,7 +71,9 @@ def weather(world: World, storm: Storm, storm_s: float) -> None:
     """The storm, then the calm, in which everything must come right."""
     world.run(storm_s)
     storm.end()
+    resume_all(world)
     calm(world)
+    unstretch(world)
     all_vote(world)
     clear_all(world)
     calm(world)
@@ -80,17 +84,39 @@ def weather(world: World, storm: Storm, storm_s: float) -> None:
         world.forget_takeovers()
 
 
+def resume_all(world: World) -> None:
+    """What was suspended or drained in the storm is in service again, as soon as somebody leads."""
+    for _ in range(_CALMS):
+        for name in world.invariants.latest.upkeep:
+            kind, _, which = name.partition(" ")
+            world.ask(upkeep.RESUME, which if kind == "group" else "", which if kind == "node" else "")
+        if not world.invariants.latest.upkeep:
+            return
+        world.run(until=lambda: not world.invariants.latest.upkeep or all(map(world.is_up, world.machines)),
+                  within_s=CALM_S)
+        world.run(5 * world.cluster.timing.timeout_s)
+
+
+def unstretch(world: World) -> None:
+    """The time-outs come back to those of the configuration."""
+    if world.invariants.latest.stretches:
+        world.answered(world.ask(retiming.UNSTRETCH))
+    timing = world.cluster.timing
+    world.run(until=lambda: world.invariants.latest.wait_s(timing) == timing.timeout_s, within_s=CALM_S)
+
+
 def calm(world: World) -> None:
     """Without faults every host comes up and every group that is wanted comes online, and so they stay."""
     def well() -> bool:
-        return all(map(world.is_up, world.machines)) and not world.invariants.online_once()
+        return all(map(world.is_up, world.members)) and not world.invariants.online_once()
 
     def barred() -> bool:
         return any(machine.barred for machine in world.machines.values())
     for _ in range(_CALMS):
         # What was ordered in the storm may come true only now.
         world.boot_barred()
-        world.run(until=lambda: well() or barred(), within_s=CALM_S)
+        world.run(until=lambda: well() or barred() or bool(world.invariants.latest.upkeep), within_s=CALM_S)
+        resume_all(world)               # the other side of a fork may bring a suspension back
         # Some leases may be over already, and their hosts about to be reset.
         world.run(5 * world.cluster.timing.timeout_s)
         if well() and not barred():
@@ -100,9 +126,12 @@ def calm(world: World) -> None:
 
 def all_vote(world: World) -> None:
     """The operator wants the first vote holders again: the ledger comes to name them, each with the life it has."""
-    first = world.first
-    nodes = {name: replace(spec, votes=first.nodes[name].votes) for name, spec in world.cluster.nodes.items()}
-    world.apply(replace(world.cluster, nodes=nodes, holders=first.holders), next(iter(world.machines)))
+    first, holders = world.first, world.first.holders
+    nodes = {name: replace(spec, votes=first.nodes[name].votes if name in first.nodes else 1)
+             for name, spec in world.cluster.nodes.items()}
+    if nodes.keys() != first.nodes.keys() and sum(one.votes for one in nodes.values()) + len(holders) in (2, 4):
+        holders = {**holders, "disk9": DiskHolder("disk9", "/dev/rdsk/disk9")}
+    world.apply(replace(world.cluster, nodes=nodes, holders=holders), next(iter(world.members)))
     world.run(until=world.voters_are_whole, within_s=CALM_S)
 
 

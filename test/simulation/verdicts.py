@@ -1,4 +1,4 @@
-"""What the mutation check has found, as the page docs/mutants.md: written and read here."""
+"""What the mutation check has found, as the page test/simulation/mutations/mutants.md: written and read here."""
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Dict, Mapping, Optional
@@ -13,9 +13,9 @@ scenarios look for what breaks ([simulation.md](simulation.md), Mutation check).
 
 {summary}
 
-*Found by*: the invariant that broke (I1 to I12, L1, L2), `liveness` (not all came right when the faults had stopped),
-`scenario` (what a directed test asserts), `crash` (the core raised), `loop` (a run without an end). *After*: seconds of
-CPU from the start of the look; for those that nothing breaks, as long as it looked.
+*Found by*: the invariant that broke (I1 to I12, L1, L2, R1 to R5), `liveness` (not all came right when the faults had
+stopped), `scenario` (what a directed test asserts), `crash` (the core raised), `loop` (a run without an end). *After*:
+seconds of CPU from the start of the look; for those that nothing breaks, as long as it looked.
 
 | core/ | taken out | becomes | found by | after | where, or why not |
 | --- | --- | --- | --- | --- | --- |

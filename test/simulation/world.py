@@ -6,19 +6,24 @@ from collections import deque
 from dataclasses import replace
 from typing import Callable, Deque, Dict, List, Optional, Set, Tuple
 
-from simulation.health import Health
+from simulation.cures import Cures
+from simulation.hardware.health import Health
+from simulation.hardware.ills import Ills
+from simulation.hardware.lanes import Line, line_of
+from simulation.hardware.looking import Looking
+from simulation.hardware.machine import Machine
+from simulation.hardware.wire import Frame
 from simulation.invariants import Broken
-from simulation.lanes import Line, line_of
-from simulation.looking import Looking
-from simulation.machine import Machine
-from simulation.wire import Frame
 from sundog.config.diff import diff
 from sundog.config.model import Cluster
-from sundog.core import effects, frames, voters
-from sundog.core.effects import Effect
-from sundog.core.events import Configured, Event, Heard
-from sundog.core.ledger import OFFLINE, Ledger
+from sundog.core.group import holdings
+from sundog.core.lead import requests
+from sundog.core.ledger import effects, frames
+from sundog.core.ledger.effects import Effect
+from sundog.core.ledger.events import Configured, Event, Heard
+from sundog.core.ledger.ledger import OFFLINE, Ledger
 from sundog.core.node import Node
+from sundog.core.vote import voters
 
 _STORY = 120
 
@@ -34,6 +39,8 @@ class World(Looking):
         self.answers: Dict[str, effects.AnswerRequest] = {}
         self.steps = self.runs = self.resets = self.forgotten = 0
         self.failing: Set[Tuple[str, str, str]] = set()        # (machine key, group, "start" | "stop")
+        self.held: Set[Tuple[str, str]] = set()                 # (machine key, group): somebody sits in it there
+        self.ills, self.cures = Ills(self), Cures(self)
         self.slowness = 1.0                                     # of methods
         self.takeovers: List[float] = []                        # power gone to online elsewhere, seconds
         self.store_s = 0.0                                      # how long a daemon waits for what it stores
@@ -132,7 +139,10 @@ class World(Looking):
         return self
 
     def heal(self) -> "World":
-        """All links whole, targets reached, disks well, methods willing, frozen hosts thawed; what is off stays off."""
+        """All links whole, targets reached, disks well, methods willing, frozen hosts thawed.
+
+        What is off stays off, and what a restart would cure is left to be restarted.
+        """
         self.wire.heal()
         for partition in self.partitions.values():
             partition.slowest_s, partition.failing = partition.usual_s, 0.0
@@ -143,10 +153,14 @@ class World(Looking):
         if self.pings is not None:
             self.pings.unreached.clear()
         self.failing.clear()
+        self.held.clear()
+        self.ills.end(*(one for one in self.ills.now if not one.until_restart))
         self.behind.clear()
         self.slowness = 1.0
         for machine in self.machines.values():
             machine.fuse = None
+            if machine.power:
+                machine.monitor.restart()
             machine.thaw()
             machine.resume()
         self.boot_barred()
@@ -161,11 +175,13 @@ class World(Looking):
                 machine.power_on()
 
     def ask(self, op: str, group: str = "", node: str = "", at: str = "", digest: str = "",
-            names: Tuple[str, ...] = ()) -> str:
+            names: Tuple[str, ...] = (), nodes: str = "", **more: object) -> str:
         """An operator's request at some node; returns the name under which `answers` will have the answer."""
         self.note(at or "operator", f"asks: {op} {group} {node}")
-        machine = self.machines[at or next(key for key in self.machines if self.is_up(key))]
-        return machine.request(op, group, node, digest, names)
+        if op == "clear":
+            self.cures.cleared_at[group] = self.now
+        machine = self.machines[at or next(key for key in self.members if self.is_up(key))]
+        return machine.request(op, group, node or nodes, digest, names, **more)
 
     def apply(self, cluster: Cluster, at: str) -> str:
         """An operator applies another configuration at some node, which keeps it for the others to fetch."""
@@ -175,9 +191,15 @@ class World(Looking):
         self.configurations[new.digest] = new
         self.machines[at].shelf.add(new.digest)
         self._shelve(new)
-        names = voters.wanted(new) if voters.wanted(new) != voters.wanted(cluster_before) else ()
+        same = (voters.wanted(new), [*new.nodes]) == (voters.wanted(cluster_before), [*cluster_before.nodes])
+        names = () if same else voters.wanted(new)
         change = diff(cluster_before, new)
-        return self.ask("apply", ",".join(change.removed + change.changed), at=at, digest=new.digest, names=names)
+        op = "apply" if change.coming + change.going == () else requests.MEMBERS
+        asked = self.machines[at].node
+        wanted = {name: new.groups[name].holds for name in change.extended}
+        extends = holdings.extensible(wanted, asked.ledger) if asked is not None else {}
+        return self.ask(op, ",".join(change.removed + change.changed), at=at, digest=new.digest, names=names,
+                        nodes=",".join(new.nodes), extends=extends)
 
     def confirm(self, node: str, at: str = "") -> str:
         """An operator has seen that the host is off, and says so."""
@@ -216,10 +238,10 @@ class World(Looking):
             self.invariants.granted(machine, event.sender, event.body)
         try:
             wanted: List[Effect] = node.step(now, event)
-            self.invariants.probed(machine, now, node.leads_until)
-            return wanted
         except Exception as error:  # noqa: BLE001
             raise Broken(f"crash: {machine.key}: the core raised {error!r} on {event}\n{self.story()}") from error
+        self.invariants.probed(machine, now, node.leads_until)
+        return wanted
 
     def replaced(self, machine: Machine, frame: Frame) -> bool:
         """Has a later run of the sender's daemon, of the same boot, been heard of by now?"""
@@ -245,18 +267,26 @@ class World(Looking):
             machine.daemon_later(1.0, self._fetched, machine, effect)
             return
         machine.shelf.add(effect.digest)
-        machine.cluster = self.configurations[effect.digest]
+        new = self.configurations[effect.digest]
+        for name in diff(self.known_cluster(machine), new).extended:
+            self.smf(machine.key).extend(new.groups[name])
+        machine.cluster = new
         for group in machine.cluster.groups.values():
             if machine.smf is not None and not machine.smf.has(group):
                 machine.smf.add(group)
         machine.holders.update(machine.cluster.holders)
+        machine.timing = machine.cluster.timing
         machine.happen(Configured(machine.cluster, effect.version))
 
     def _takes(self, machine: Machine, new: Cluster) -> bool:
         """Not while it cannot get it, has another timeout, or runs what another resource takes the place of."""
         change = diff(self.known_cluster(machine), new)
-        return machine.key not in self.behind and machine.timing == new.timing and machine.smf is not None \
-            and not {*change.removed, *change.changed}.intersection(self._held(machine))
+        spreads = machine.timeout_s is None and machine.stored.ledger.timeouts is not None
+        replaced = {*change.removed, *change.changed} - {
+            name for name in change.extended if holdings.covers(machine.node.ledger, new.groups[name])}
+        return machine.key not in self.behind and machine.name in new.nodes \
+            and (spreads or machine.timing == new.timing) \
+            and machine.smf is not None and not replaced.intersection(self._held(machine))
 
     def _held(self, machine: Machine) -> Set[str]:
         """What is active there, or taken to be."""

@@ -1,6 +1,6 @@
 """The decisions, pure: no clock, socket, file, process, thread, random or logging in here.
 
-Each rule of docs/architecture.md (Safety) is kept by one function, called at one place through its module:
+Each rule of docs/developer/architecture.md (Safety) is kept by one function, called at one place through its module:
 
 rule  what it keeps                                              function
    1  a new ledger carries on from the newest that may be chosen  paxos.newest
@@ -21,6 +21,8 @@ rule  what it keeps                                              function
    5  what only disks keep from writing gets no lease any more     proofs.leasable
    5  a device that calls a living node off is not believed        fencing.refute
    5  an operator's word is not taken for a node that is alive     fence_requests.alive
+   5  a takeover waits for the longest lease that may be alive     retiming.step
+   5  silence frees nothing that runs without a lease              fencing.runs_detached
    6  an orderly start follows a confirmed stop                   moves.confirmed
    6  what is with one group is started with no other             moves.taken
    7  no start without a permit                                   permits.objection
@@ -30,12 +32,13 @@ rule  what it keeps                                              function
    9  their answer is as old as the pings                         arbiter.counts_from
    9  what was chosen alone says so                               arbiter.may_choose
    9  a ledger carried on alone is a new one                      arbiter.marked
-   9  two nodes that both went on alone are found out             double.forked
-   9  one of the two gives way                                    double.gives_way
-   9  what had two owners is stopped on both                      double.owners
-   9  what the other may still have waits                         double.held
+   9  time-outs change only by the votes of both                 retiming.is_known_to_both
+   9  two nodes that both went on alone are found out             fork.forked
+   9  one of the two gives way                                    fork.gives_way
+   9  what had two owners is stopped on both                      fork.owners
+   9  what the other may still have waits                         fork.held
   10  a stop that fails blocks, or fences its owner               moves.fences
   11  a deposed node comes back clean or not at all               join.unclean
-  12  a wall clock that jumps is a pause, until a new grant         jumps.moved
+  12  a wall clock that jumps is a pause, until a new grant         clocks.moved
   13  not again where it failed                                   recovery.objection
 """

@@ -6,6 +6,11 @@ from typing import Any, Callable, Dict
 _HUMPS = re.compile(r"(?<=[a-z])(?=[A-Z])")
 
 
-def handlers(machine: object, kinds: Any, prefix: str) -> Dict[type, Callable[..., None]]:
-    """Class -> bound method: ClockJumped -> machine.on_clock_jumped. `kinds`: a Union. Raises AttributeError."""
-    return {kind: getattr(machine, prefix + _HUMPS.sub("_", kind.__name__).lower()) for kind in typing.get_args(kinds)}
+def handlers(kinds: Any, prefix: str, *parts: object) -> Dict[type, Callable[..., None]]:
+    """Class -> method of the part that has it: ClockJumped -> on_clock_jumped. `kinds`: a Union.
+
+    Raises AttributeError.
+    """
+    names = {kind: prefix + _HUMPS.sub("_", kind.__name__).lower() for kind in typing.get_args(kinds)}
+    return {kind: getattr(next((part for part in parts if hasattr(part, name)), parts[0]), name)
+            for kind, name in names.items()}

@@ -1,109 +1,105 @@
-"""What a node does with what other nodes say: one short method for each kind of body (frames.py). Part of Node."""
-from typing import Deque, List, Optional
+"""What a node does with what other nodes say: one short method for each kind of body (frames.py)."""
+from typing import Dict
 
-from sundog.config.model import Cluster, Timing
-from sundog.core import arbiter, double, events, join, proofs
-from sundog.core.agent import Agent
-from sundog.core.asking import Asking
-from sundog.core.effects import Deactivate, Effect, Send
-from sundog.core.following import Following
-from sundog.core.frames import Ask, Ballot, Blocks, Body, Elected, Grant, Heartbeat, LedgerIs, Refused, Told, Write
-from sundog.core.leadership import Leadership, Waiting
-from sundog.core.ledger import Ledger
-from sundog.core.membership import Membership
-from sundog.core.voting import Voting
+from sundog.core.dispatch import handlers
+from sundog.core.heartbeats import Heartbeats
+from sundog.core.lead import fork
+from sundog.core.leading import Leading
+from sundog.core.ledger import events
+from sundog.core.ledger.effects import Send
+from sundog.core.ledger.frames import (
+    Ask,
+    Ballot,
+    Blocks,
+    Body,
+    Elected,
+    Grant,
+    Heartbeat,
+    LedgerIs,
+    Refused,
+    Told,
+    Write,
+)
+from sundog.core.member import join
+from sundog.core.state import State
+from sundog.core.vote import arbiter
 
 
 class Hearing:
-    """The node's parts are made by Node; nothing is kept here."""
-    cluster: Cluster
-    name: str
-    boot: events.Boot
-    ledger: Ledger
-    _timing: Timing
-    _out: List[Effect]
-    _voting: Voting
-    _peers: Membership
-    _agent: Agent
-    _asking: Asking
-    _following: Following
-    _leadership: Optional[Leadership]
-    _early: Deque[Waiting]
+    def __init__(self, state: State, heartbeats: Heartbeats, leading: Leading) -> None:
+        self._state, self.name, self.boot, self._out = state, state.name, state.boot, state.out
+        self._voting, self._following, self._peers = state.voting, state.following, state.peers
+        self._agent, self._asking, self._fork = state.agent, state.asking, state.fork
+        self._heartbeats, self._leading = heartbeats, leading
+        self.counters: Dict[str, int] = {}              # what was dropped, by reason
+        self._bodies = handlers(Body, "_", self)
 
-    _fork: double.Fork
+    def on_heard(self, now: float, event: events.Heard) -> None:
+        if event.sender not in self._peers.peers or event.sender == self.name:
+            self._count("unknown sender" if event.sender != self.name else "our own name")
+            self._stranger(now, event)
+            return
+        self._peers.heard(now, event.link, event.sender, event.boot_id)
+        if event.body is not None and not self._is_of_a_fork(event.body):
+            self._bodies[type(event.body)](now, event, event.body)
 
-    @property
-    def leader(self) -> Optional[str]:
-        raise NotImplementedError
-
-    def _say(self, code: str, severity: str, text: str, group: str = "", node: str = "") -> None:
-        raise NotImplementedError
-
-    def _is_member(self, node: str, boot_id: str) -> bool:
-        raise NotImplementedError
-
-    def _learn(self, ledger: Ledger) -> None:
-        raise NotImplementedError
-
-    def _report(self, now: float) -> None:
-        raise NotImplementedError
+    def _count(self, reason: str) -> None:
+        self.counters[reason] = self.counters.get(reason, 0) + 1
 
     def _heartbeat(self, now: float, event: events.Heard, body: Heartbeat) -> None:
         self._look_for_fork(now, event, body)
-        leadership = self._leadership
+        leadership = self._state.leadership
         if leadership is None or not self._voting.leading(now):
             self._peers.beat(event.sender, event.boot_id, event.incarnation, body)
             self._guard_name(now, event.sender)
-            self._early.append((now, event.sender, event.boot_id, body))
+            self._leading.early.append((now, event.sender, event.boot_id, body))
             return
         if body.ballot == leadership.ballot or body.vote in arbiter.FORKED:
             # What was said before this leader was heard of may be of any age.
             leadership.dirty |= self._peers.beat(event.sender, event.boot_id, event.incarnation, body)
-        leadership.take_beat(now, event.sender, event.boot_id, body,
-                             self._may_have_lease(now, leadership, event.sender, event.boot_id, body), self.ledger)
+        leasable = self._leading.may_have_lease(now, leadership, event.sender, event.boot_id, body)
+        leadership.take_beat(now, event.sender, event.boot_id, body, leasable, self._state.ledger)
 
-    def _may_have_lease(self, now: float, leadership: Leadership, node: str, boot_id: str, body: Heartbeat) -> bool:
-        coming = self._voting.writer.own.ledger or self.ledger
-        return self._is_member(node, boot_id) \
-            and not join.may_restart(node, boot_id, body.groups, self.ledger, coming) \
-            and proofs.leasable(leadership.proofs.course(node, boot_id)) \
-            and now < self._peers.deaf_at(node, boot_id)
+    def _stranger(self, now: float, event: events.Heard) -> None:
+        """Of a node that our configuration does not have, or has no more. Whichever is the older one, the ledger tells.
 
-    def _lease(self, now: float, leadership: Leadership) -> None:
-        """The heartbeats that are due get their leases, if that is still right."""
-        for _, node, boot_id, beat in leadership.due(self._voting.acknowledged_at):
-            if self._may_have_lease(now, leadership, node, boot_id, beat):
-                self._peers.peers[node].leased_at = now
-                leadership.grant(node, beat, self.ledger.version)
-
-    def _right_until(self, now: float) -> Optional[float]:
-        """The lease by which groups may start here, if what is ours by the ledger is ours."""
-        return self._following.right_until(self.ledger.version) if self._voting.may_start(now) else None
+        Who leads may have come to the cluster while we were away.
+        """
+        leadership, ledger, body = self._state.leadership, self._state.ledger, event.body
+        if body is None or event.sender == self.name or self._is_of_a_fork(body):
+            return
+        if isinstance(body, LedgerIs):
+            self._state.learn(body.ledger)
+        elif isinstance(body, Elected):
+            self._out.append(Send(event.sender, self._heartbeats.said(now)))
+        elif isinstance(body, Heartbeat) and leadership is not None and self._voting.leading(now) \
+                and body.version < ledger.version and self._state.digest == ledger.config_digest:
+            self._out.append(Send(event.sender, LedgerIs(ledger, leadership.ballot)))
 
     def _is_of_a_fork(self, body: Body) -> bool:
         """A node that has carried on alone follows nobody: it would be another ledger's leader."""
-        return isinstance(body, (Grant, Elected, LedgerIs)) and self._voting.alone
+        return isinstance(body, (Grant, Elected, LedgerIs)) and self._voting.alone.forked
 
     def _look_for_fork(self, now: float, event: events.Heard, body: Heartbeat) -> None:
         voting = self._voting
-        if double.forked(voting.alone, body.vote) and not voting.distrust:
+        if fork.forked(voting.alone.forked, body.vote) and not voting.roll.distrust:
             succeeds = self._fork.succeeds
-            self._out += self._fork.met(event, self._agent.reports, body, voting.led)
+            self._out += self._fork.met(event, self._agent.reports, body, voting.alone.led)
             if self._fork.succeeds != succeeds:
-                self._report(now)                       # the other waits for it
+                self._heartbeats.report(now)                       # the other waits for it
             if self._fork.gives_way:
                 voting.give_way(now, self._fork.gives_way)
                 self._out += self._agent.stop_all(self._fork.gives_way, self._following.doubtful)
         elif self._fork.gives_way:
             self._out += self._fork.answered(event.sender, self.boot.incarnation, body)
             if not self._fork.gives_way:
-                voting.go_on()
+                voting.alone.go_on()
 
     def _guard_name(self, now: float, node: str) -> None:
         """The leader cannot be told by its namesake: its followers refuse the other host."""
         beat = self._peers.peers[node].beat
-        if node == self.leader and beat is not None:
-            refusal = join.namesake(node, beat, self.ledger, self._peers, self._timing)
+        if node == self._state.leader and beat is not None:
+            refusal = join.namesake(node, beat, self._state.ledger, self._peers, self._state.timing)
             self._out += [] if refusal is None else [Send(node, refusal)]
 
     def _grant(self, now: float, event: events.Heard, body: Grant) -> None:
@@ -121,12 +117,12 @@ class Hearing:
     def _elected(self, now: float, event: events.Heard, body: Elected) -> None:
         self._following.knows_of(body.version)
         if self._follow(now, event.sender, body.ballot):
-            self._report(now)
+            self._heartbeats.report(now)
             for ask in self._asking.open():
                 self._out.append(Send(event.sender, ask))
 
     def _ledger_is(self, now: float, event: events.Heard, body: LedgerIs) -> None:
-        self._learn(body.ledger)
+        self._state.learn(body.ledger)
 
     def _refused(self, now: float, event: events.Heard, body: Refused) -> None:
         if body.boot_id not in ("", self.boot.boot_id):
@@ -136,23 +132,7 @@ class Hearing:
         if body.fatal:
             self._out += join.left_for(self.name, body)
             return
-        self._stop_refused(now, body.reason, body.remedy)
-
-    def _stop_refused(self, now: float, reason: str, remedy: str) -> None:
-        new, due = self._following.refused(now, reason)
-        stops = self._agent.stop_all(reason, self._following.doubtful) if due else []
-        if new or any(isinstance(one, Deactivate) for one in stops):
-            self._say("REFUSED", "error", f"the cluster does not admit {self.name} yet: {reason}; {remedy}")
-        self._out += stops
-
-    def _refuse_self(self, now: float) -> None:
-        """Who leads and is no member is told so by nobody else."""
-        own = self._peers.peers[self.name].beat
-        if own is None or self._is_member(self.name, self.boot.boot_id):
-            return
-        wrong = join.unclean(self.name, own, self.ledger)
-        if wrong:
-            self._stop_refused(now, f"{', '.join(wrong)} active here without right", "they are being stopped")
+        self._state.stop_refused(now, body.reason, body.remedy)
 
     def _write(self, now: float, event: events.Heard, body: Write) -> None:
         if not self._doubtful(now, event):
@@ -164,12 +144,12 @@ class Hearing:
 
     def _doubtful(self, now: float, event: events.Heard) -> bool:
         of = (event.sender, event.boot_id)
-        return join.is_doubtful(now, *of, self.ledger, self._peers, self._timing) \
-            or join.is_restored(*of, event.incarnation, self.ledger)
+        return join.is_doubtful(now, *of, self._state.ledger, self._peers, self._state.timing) \
+            or join.is_restored(*of, event.incarnation, self._state.ledger)
 
     def _ask(self, now: float, event: events.Heard, body: Ask) -> None:
-        if self._leadership is not None and self._voting.leading(now):
-            self._leadership.asked(event.sender, body)
+        if self._state.leadership is not None and self._voting.leading(now):
+            self._state.leadership.asked(event.sender, body)
 
     def _told(self, now: float, event: events.Heard, body: Told) -> None:
         self._out += self._asking.told(body)

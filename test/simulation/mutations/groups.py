@@ -4,7 +4,7 @@ from typing import Tuple
 from simulation.mutations.mutation import Mutation, of
 
 AGENT = of(
-    "agent",
+    "group/agent",
     (" or self._cluster.groups[group].holds != entry.holds:", ":"),
     ("if (lags and entry.changed) or", "if"),
     ("one.state in _ADOPTED and one.epoch < entry.epoch:", "False:"),
@@ -26,10 +26,10 @@ AGENT = of(
      "equivalent: whoever has the right to start a group that is assigned to it has taken it up earlier in the step"),
     ("if doubtful and self.active:", "if False:"))
 LEDGER = of(
-    "ledger",
+    "ledger/ledger",
     (" and self.boot_id == boot_id and", " and"))
 CONTENTS = of(
-    "contents",
+    "group/holdings",
     ("replace(ledger.groups.get(name, GroupEntry()), changed=True)", "ledger.groups.get(name, GroupEntry())"),
     ("entry.changed and cluster.digest != ledger.config_digest", "False"),
     ("((entry.epoch or entry.holds) and entry.holds != group.holds)", "False"),
@@ -38,11 +38,13 @@ CONTENTS = of(
     ("if entry.state == OFFLINE and (entry.changed", "if (entry.changed"),
     ("if entry.changed and agreed and", "if entry.changed and"))
 REQUESTS = of(
-    "requests",
+    "lead/requests",
     ("if ask.base not in (ledger.config_digest, ask.digest):", "if False:"),
-    ("if moved.ok or entry.state not in (STARTING, ONLINE):", "if True:"))
+    ("if moved.ok or entry.state not in (STARTING, ONLINE):", "if True:"),
+    (" or _still_there(gone(ask.node, ledger), ledger)", ""),
+    ("    if is_forgetful(ask, ledger, present):", "    if False:"))
 MOVES = of(
-    "moves",
+    "group/moves",
     ("if both and name != group.name and (other.state != OFFLINE or other.force):", "if False:"),
     ('report.epoch == entry.epoch and report.state == "stopped"', 'report.state == "stopped"'),
     ('report.epoch == entry.epoch and report.state == "stopped"',
@@ -55,7 +57,8 @@ MOVES = of(
     ("state=ONLINE, force=False", "state=ONLINE",
      "defence in depth: after an orderly stop the pool is exported, and -f changes nothing"))
 PLAN = of(
-    "plan",
+    "lead/plan",
+    ("if member is None and view.cluster.digest != draft.ledger.config_digest:", "if False:"),
     ("replace(member, joined=False)", "member"),
     (" or peer.beat.boot_id != entry.boot_id", "",
      "defence in depth: a later boot says nothing of what an earlier one ran, unless it is stopped first"),
@@ -63,7 +66,6 @@ PLAN = of(
      "availability: what changes with time alone, as a failure that is forgotten, waits for something to be reported"),
     ("_SETTLE_BEATS = 2", "_SETTLE_BEATS = 0",
      "choice: a new leader places groups before it has heard everybody, so not always where they prefer to be"),
-    ("if entry.state != OFFLINE or entry.wanted != ONLINE:", "if entry.wanted != ONLINE:"),
     ("if not member.joined or fencing.is_this", "if fencing.is_this",
      "equivalent but for the journal: who is deposed already is deposed again"),
     (" and entry.boot_id != beat.boot_id:", ":"),
@@ -72,7 +74,6 @@ PLAN = of(
     ("if join.is_restored(node, beat.boot_id, beat.incarnation, draft.ledger):", "if False:"),
     ("and beat.incarnation > member.incarnation:", "and False:"),
     (" or any(voters.ARBITER in one for one in voters.in_force(ledger, {}))", ""),
-    ("draft.ledger.alone == view.me and", "False and"),
     ('if one.state != "stopped" and ledger', "if False and ledger"),
     ("if ask.ask in draft.ledger.carried_out:", "if False:"),
     ("elif verdict is None and view.now < view.peers.deaf_at(node, beat.boot_id):", "elif verdict is None:",
@@ -85,54 +86,33 @@ PLAN = of(
     ("if group not in view.cluster.groups and entry.state == OFFLINE:", "if False:"),
     ("if view.cluster.digest == draft.ledger.config_digest:", "if True:",
      "availability: a leader that has not got the newest configuration yet would forget that a new group is offline"),
-    ("if entry.state == ONLINE and entry.owner not in group.nodes:", "if False:"),
-    ("least_s * (1 << again)", "least_s"),
+    ("if entry.state == ONLINE and entry.owner in draft.vacated:", "if False:"),
     ("(peer.beat is None\n                                  or ", "(False\n                                  or ",
      "availability: a group may go to a node that has not said yet what keeps it from running it"),
     ("if refused.fatal and view.now < _settled_at(view, ledger):", "if False:"),
     ("join.left_for(node, refused) if refused.fatal else []", "[]",
      "defence in depth: a host of a member's hostid is refused by the leader before it can lead itself"))
+PLACING = (
+    *of("place/decide", ("entry.state == OFFLINE and entry.wanted == ONLINE", "entry.wanted == ONLINE")),
+    *of("lead/placing", ("draft.ledger.alone == view.me and", "False and")),
+    *of("lead/failback", ("least_s * (1 << again)", "least_s")))
 NODE = of(
     "node",
-    ("[one for one in self._early if now < one[0] + self._timing.timeout_s]", "[]"),
-    (" or (entry.epoch and known[group].holds != entry.holds)", ""),
-    ("and join.is_member(node, boot_id, self._voting.writer.own.ledger or self.ledger)", "and True"),
-    ("voting.writer.busy or not voting.leading(now)", "voting.writer.busy",
-     "equivalent: a step that finds the authority over ends the leadership before it plans"),
-    ("            if self._proposed:\n", "            if False:\n",
-     "defence in depth: where one holder decides alone two ledgers could be chosen in a step; only the last is stored"),
-    ("if ledger.version > self.ledger.version:\n            self._peers", "if True:\n            self._peers"),
-    ("self._peers.forget_beats(now, self.name)", "pass"),
-    ("if not self._agent.known:", "if False:",
-     "defence in depth: a start method asks in the moment between the daemon's socket and what it adopts"),
     ("effects.insert(0, Store", "effects.append(Store"),
-    ("        self._out += self._standing.follow(now, self._agent, self.lease_until)\n        self._out += orders",
-     "        self._out += orders\n        self._out += self._standing.follow(now, self._agent, self.lease_until)",
-     "defence in depth: no start method gets its permit before the deadline is set"),
-    ("self._right_until(self._now) if self._standing.at is not None else None", "self._right_until(self._now)",
-     "equivalent: a group that may start counts as active here, so its deadline was set earlier in the step"),
-    ("        if self._is_member(self.name, self.boot.boot_id):\n            self._following",
-     "        if True:\n            self._following",
-     "defence in depth: nothing is assigned to a leader that is no member, and what runs there astray is stopped"),
-    ("if self._following.doubtful and not join.is_member", "if False and not join.is_member"),
     ("        self._following.doubt()\n", ""),
-    ("        self._voting.doubt(now)\n", ""),
+    ("        self.voting.doubt(now)\n", ""),
     ("if not self._agent.active and self._fork.is_known", "if self._fork.is_known"),
-    ("if not self._agent.active and self._fork.is_known", "if not self._agent.active"),
-    ("held or (self._agent.active and self.lease_until is not None)", "held or self._agent.active"),
-    ("            self._refuse_self(now)\n", ""),
-    ("if not self._following.lags_for_long(now):", "if True:"),
-    ("            self._voting.step_aside(now)", "            pass"))
+    ("if not self._agent.active and self._fork.is_known", "if not self._agent.active"))
 LEADERSHIP = of(
-    "leadership",
+    "lead/leadership",
     ("if now > self._awaited.setdefault(node, now) + _MISSED_BEATS * beat_s:", "if False:"),
     (" and pending.ledger == after:", ":",
      "defence in depth: a leader that stands again carries on what it has proposed, as its holders have that"))
 RECOVERY = of(
-    "recovery",
+    "group/recovery",
     ("        del learned[gone] ", "        pass"))
 PROOFS = of(
-    "proofs",
+    "lead/proofs",
     ("return node, boot_id\n", 'return node, ""\n'),
     ("before.over or event.ok,", "True,"),
     ("Course(over=True, at=now, said=said)", "Course(over=True, said=said)"),
@@ -140,7 +120,9 @@ PROOFS = of(
      "choice: a fence that an operator asked for is tried until it is done, not once"),
     ("replace(self.courses[boot], over=False, said=said)", "replace(self.courses[boot], said=said)"))
 FENCING = of(
-    "fencing",
+    "lead/fencing",
+    ("(node in cluster.fence or node not in cluster.nodes)", "node in cluster.fence",
+     "blind spot: it takes a leader that was away when a node came, and the death of that node before it knows of it"),
     ("if not required(node, cluster) or proofs.over(node, boot_id):", "if not required(node, cluster):"),
     (' and cluster.recovery.fencing == "required"', " and False"),
     ("if view.proofs.over(node, beat.boot_id):", "if False:",
@@ -149,7 +131,7 @@ FENCING = of(
     (" \\\n        and not join.is_restored(node, beat.boot_id, beat.incarnation, ledger)\n", "\n"),
     ("        if member.joined:\n            _of_living", "        if False:\n            _of_living"),
     ("        if group in stops:\n", "        if False:\n"),
-    ("elif view.earlier_leases_over:", "else:"),
+    ("elif view.earlier_leases_over(draft.ledger):", "else:"),
     ("    if join.has_yet_to_say(view.now, node, draft.ledger, view.peers, timing):", "    if False:"),
     ("if waits is not None and beat is not None and _follows(", "if False and _follows("),
     ("view.now < view.peers.spoke_at(node, member.boot_id) + timing.timeout_s / 2:\n        return",
@@ -165,7 +147,7 @@ FENCING = of(
     ("and said is None and not course.over)):", "and said is None)):",
      "defence in depth: no device is asked for a boot that is over (_want)"))
 FENCE_REQUESTS = of(
-    "fence_requests",
+    "lead/fence_requests",
     ("if ask.digest != draft.ledger.members[ask.node].boot_id:", "if False:"),
     (" or (node != view.me and hears(view, node)):", ":"),
     ("if fencing.is_this(view, node, member) or (node != view.me and hears(view, node)):",
@@ -179,4 +161,4 @@ FENCE_REQUESTS = of(
 
 MUTATIONS: Tuple[Mutation, ...] = tuple(
     one for group in (LEDGER, AGENT, CONTENTS, REQUESTS, MOVES, PLAN, NODE, LEADERSHIP, RECOVERY, PROOFS, FENCING,
-                      FENCE_REQUESTS) for one in group)
+                      FENCE_REQUESTS, PLACING) for one in group)

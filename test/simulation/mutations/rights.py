@@ -4,43 +4,44 @@ from typing import Tuple
 from simulation.mutations.mutation import Mutation, of
 
 LEASE = of(
-    "lease",
+    "ledger/lease",
     ("sent_at + timeout_s - guard_s", "sent_at + timeout_s"),
     ("return lease_until if lease_until is not None else standing", "return lease_until",
      "equivalent: within one run of the daemon only a lease sets a deadline, and a lease is never forgotten"),
     ("return acknowledged_at > came_at", "return True"))
 FOLLOWING = of(
-    "following",
+    "member/following",
     ("if self._beats.pop(grant.seq, None) != grant.sent_at:", "if False:",
      "defence in depth: what was meant for an earlier run is not let through by the link floor, and a lease counts "
      "from when its heartbeat left"),
     ("self.lease_until if self._current and version >= self._newest else None", "self.lease_until"),
     (" and version >= self._newest else", " else"),
     ("if ballot < self.ballot:", "if False:"),
-    ("else max(self.lease_until, until)", "else until",
+    ("if sent_at > self.leased_from:",
+     "if True:",
      "availability: a grant that was overtaken shortens the lease until the next one comes"),
     ("self._beats.clear()\n", "pass\n"),
     ("self._beats.clear()\n        self._current = False", "self._beats.clear()"),
     ("self.doubtful = self.lease_until is not None", "self.doubtful = False"))
 STANDING = of(
-    "standing",
+    "group/deadline",
     (" and not agent.unsure", ""),
     (" and agent.known and not agent.active", " and not agent.active",
      "defence in depth: the daemon tells the core what runs before anything else"))
 JUMPS = of(
-    "jumps",
+    "member/clocks",
     ("by_s = offset - lowest if offset - lowest > guard_s else offset - highest", "by_s = offset - highest",
      "blind spot: it takes a clock that adjtime(2) slews back, and short pauses at the same time"),
     ("abs(by_s) > guard_s", "by_s > guard_s"),
     ("abs(by_s) > guard_s", "abs(by_s) > 10 * guard_s"),
     ("steady - began_at > self._window_s", "False"))
 TAKEOVER = of(
-    "takeover",
+    "member/takeover",
     ("max(heard_at, others_leases_from) + timeout_s", "heard_at + timeout_s"),
     ("others_leases_from) + timeout_s", "others_leases_from) + 0.8 * timeout_s"),
     ("if now < at else None", "if now < at - 0.1 * timeout_s else None"))
 JOIN = of(
-    "join",
+    "member/join",
     ("member is not None and member.joined and member.boot_id == boot_id\n",
      "member is not None and member.boot_id == boot_id\n"),
     ("member is not None and member.joined and member.boot_id == boot_id\n",
@@ -64,7 +65,7 @@ JOIN = of(
     ("runs.starts(member.incarnation) >= runs.born", "runs.starts(member.incarnation) > runs.born"),
     ("runs.starts(member.incarnation) >= runs.born(incarnation)", "member.incarnation >= incarnation"))
 PERMITS = of(
-    "permits",
+    "group/permits",
     ("if entry.owner != node or entry.state", "if entry.state",
      "defence in depth: an entry names the boot too, and no two hosts share one"),
     ("entry.owner != node or entry.state not in (STARTING, ONLINE)", "entry.owner != node",
@@ -75,7 +76,7 @@ PERMITS = of(
     ("if stopping:", "if False:"),
     ("if lease_until is None or now >= lease_until:", "if False:"))
 MEMBERSHIP = of(
-    "membership",
+    "member/membership",
     ("_HEARS_FOR = 0.3", "_HEARS_FOR = 1.0"),
     ("if old is not None and old.boot_id == boot_id and (old.incarnation, old.seq) >= (incarnation, body.seq):",
      "if False:",
@@ -91,21 +92,16 @@ HEARING = of(
     ("leadership is None or not self._voting.leading(now):\n            self._peers",
      "leadership is None:\n            self._peers",
      "defence in depth: no heartbeat gets a lease before a majority has acknowledged a later probe"),
-    ("return self._is_member(node, boot_id)", "return True"),
-    ("            if self._may_have_lease(now, leadership, node, boot_id, beat):", "            if True:",
-     "defence in depth: a lease counts from its heartbeat, and what speaks against it since then waits L longer"),
     ("if body.ballot == leadership.ballot or", "if True or"),
-    (" \\\n            and now < self._peers.deaf_at(node, boot_id)", ""),
     ("if self._voting.leads and ballot > self._voting.writer.ballot:", "if False:",
      "speed: a leader that hears of a later one steps down at once, else when its authority has run out"),
     ('if body.boot_id not in ("", self.boot.boot_id):', "if False:"),
-    ("if due else []", ""),
     ("if self._following.holds(now) and not self._following.doubtful:", "if False:"),
     ("        if not self._doubtful(now, event):\n            self._voting.write",
      "        if True:\n            self._voting.write"),
     ("        if not self._doubtful(now, event):\n            self._voting.answered",
      "        if True:\n            self._voting.answered"),
-    (" \\\n            or join.is_restored(*of, event.incarnation, self.ledger)", ""))
+    (" \\\n            or join.is_restored(*of, event.incarnation, self._state.ledger)", ""))
 
 MUTATIONS: Tuple[Mutation, ...] = tuple(
     one for group in (LEASE, FOLLOWING, STANDING, JUMPS, TAKEOVER, JOIN, PERMITS, MEMBERSHIP, HEARING) for one in group)

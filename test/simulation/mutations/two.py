@@ -4,7 +4,7 @@ from typing import Tuple
 from simulation.mutations.mutation import Mutation, of
 
 ARBITER = of(
-    "arbiter",
+    "vote/arbiter",
     ("return reached_at >= silent_from", "return True"),
     ("return last_timeout_s == timeout_s", "return True"),
     ("return now < reached_at + promise_s", "return True",
@@ -27,24 +27,25 @@ ARBITER = of(
     ("return now if voteless or self.absent else None", "return now"),
     ("self.absent = self.absent or voteless or entitled(", "self.absent = True or entitled("))
 ALONE = of(
-    "alone",
+    "vote/alone",
     ("block.ledger is not None and block.ledger.alone == self.name", "False"),
-    ("if not self.votes or not voters.votes(", "if not voters.votes(",
+    ("if not self._roll.votes or not voters.votes(",
+     "if not voters.votes(",
      "equivalent: without a vote of this node's own the targets, which speak in the other's place, are no majority"),
-    (" or not voters.votes(self.electorate(), voters.ARBITER, voters.PING):", ":",
+    (" or not voters.votes(self._roll.electorate(), voters.ARBITER, voters.PING):",
+     ":",
      "equivalent: the vote of a holder that is not in the electorate is not counted"),
     ("arbiter.may_choose(writer.own.ledger, self.name, writer.committed)", "True",
      "defence in depth: that the other node is away changes the plan, so the next ledger, a moment later, says it"),
     ("(self.is_current or self._voteless())", "self.is_current"),
     ("and (promised is None or arbiter.is_shared(promised.begun_timeout_s, ours))", ""),
     ("return beat.vote in (arbiter.NONE, arbiter.GAVE_WAY)", "return False"),
-    ("if self.alone and self.gave_way:", "if False:"),
+    ("if self.forked and self.gave_way:", "if False:"),
     ("return beat.vote in (arbiter.NONE, arbiter.GAVE_WAY)", "return beat.vote == arbiter.NONE"),
-    ("self.distrust, self.gave_way = why, True", "self.gave_way = True"),
-    ('self.distrust, self.gave_way = "", False', "pass"),
-    ("return not self.leads or now >= self.led_at + self.writer.timeout_s", "return True"))
+    ("self._roll.distrust, self.gave_way = why, True", "self.gave_way = True"),
+    ('self._roll.distrust, self.gave_way = "", False', "pass"))
 DOUBLE = of(
-    "double",
+    "lead/fork",
     ("return alone and vote in FORKED", "return False"),
     ("if led != (vote == LED_ALONE):", "if False:"),
     ("if vote == GAVE_WAY:", "if False:",
@@ -66,11 +67,10 @@ DOUBLE = of(
     (" | (frozenset(beat.doubled) & {one.group for one in here})", ""),
     ("for name, address in view.answering.items()", "for name, address in {}.items()"))
 OTHERS = (
-    *of("voting",
-        (" or self.alone:", ":",
-         "defence in depth: both know of the fork by a heartbeat; what it acknowledged before goes on"),
-        ("if voters.ARBITER in writer.promises and not", "if False and not"),
-        ("if holder == self.arbiter.other and", "if False and")),
+    *of("vote/voting",
+        (" or self.alone.forked:",
+         ":",
+         "defence in depth: both know of the fork by a heartbeat; what it acknowledged before goes on")),
     *of("hearing",
         ("isinstance(body, (Grant, Elected, LedgerIs)) and self._voting.alone", "False",
          "choice: it follows the other a beat before it knows of the fork; who gives way forgets anyway"),
@@ -78,9 +78,9 @@ OTHERS = (
          "defence in depth: all that it runs is being stopped, and its ledger forgotten before anything begins again"),
         ("self._out += self._agent.stop_all(self._fork.gives_way, self._following.doubtful)", "pass",
          "defence in depth: the other's refusal of what is active without right stops it a beat later")),
-    *of("plan",
+    *of("lead/plan",
         ("beat.vote in arbiter.FORKED", "False",
          "defence in depth: what it runs keeps it out, and when nothing is active any more it forgets at once"),
-        ("settled_at = max(settled_at, view.led_at + view.cluster.timing.timeout_s)", "pass")))
+        ("settled_at = max(settled_at, view.led_at + ledger.wait_s(view.cluster.timing))", "pass")))
 
 MUTATIONS: Tuple[Mutation, ...] = (*ARBITER, *ALONE, *DOUBLE, *OTHERS)

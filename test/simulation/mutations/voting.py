@@ -4,7 +4,7 @@ from typing import Tuple
 from simulation.mutations.mutation import Mutation, of
 
 AUTHORITY = of(
-    "authority",
+    "vote/authority",
     ("(0.0 if same_leader else promise_s)", "0.0"),
     ("(0.0 if same_leader else promise_s)", "(0.0 if same_leader else promise_s / 2)"),
     ("max(0.0, last.timeout_s - timeout_s)", "0.0"),
@@ -12,19 +12,19 @@ AUTHORITY = of(
     ("return sent_at + authority_s", "return sent_at + 2 * authority_s"),
     ("default=0) + 1, node)", "default=0), node)"))
 HOLDER = of(
-    "holder",
+    "vote/holder",
     ("if above > block.mbal:", "if False:"),
-    ("now + authority.outlasts(blocks.values(), timing.timeout_s)", 'float("-inf")'),
-    ("now + authority.outlasts(blocks.values(), timing.timeout_s)", "now"),
+    ("self._at = now   ", 'self._at = float("-inf")   '),
+    ("self._at + authority.outlasts(self.blocks.values(), timeout_s)", "self._at"),
     ("(block.bal, block.version) < (known.bal, known.version):", "False:"),
     ("() if best is None else (best,)", "()"),
-    ("leader_age_s=max(0.0, now - self._at)", "leader_age_s=max(0.0, now - self._at) + 5.0"),
+    ("leader_age_s=age_s", "leader_age_s=age_s + 5.0"),
     ("self._before != NO_BALLOT and ballot[1] == self._before[1]", "True"),
     ("if known is None or not same:\n", "if known is None:\n",
      "defence in depth: a ledger is left out only for a holder that has acknowledged that very version, durably"),
     ("paxos.merged(known, block)", "block"))
 PAXOS = of(
-    "paxos",
+    "vote/paxos",
     ("key=lambda block: (block.bal, block.version)", "key=lambda block: (block.version, block.bal)",
      "equivalent: a ballot proposes one version beyond what is chosen, so the higher version extends that"),
     ("max(written, key", "min(written, key"),
@@ -47,13 +47,13 @@ PAXOS = of(
     ("self.promises, self.acknowledged, self.has_ledger = {}, {}, {}", "self.promises, self.has_ledger = {}, {}"),
     ("self.promises, self.acknowledged, self.has_ledger = {}, {}, {}", "self.acknowledged, self.has_ledger = {}, {}"))
 MEMORIES = of(
-    "memories",
+    "vote/lives",
     ('self.suspects.get(holder) == life != ""', "False",
      "blind spot: a store that is older than it says is known by the daemon's incarnation before a leader finds out"),
     ("self.suspects[holder] = life", "pass",
      "blind spot: a store that is older than it says is known by the daemon's incarnation before a leader finds out"))
 VOTERS = of(
-    "voters",
+    "vote/voters",
     ("return (ledger.voters, ledger.next_voters) if ledger.next_voters else (ledger.voters,)",
      "return (ledger.next_voters or ledger.voters,)"),
     ("return (ledger.voters, ledger.next_voters) if ledger.next_voters else (ledger.voters,)",
@@ -71,7 +71,7 @@ VOTERS = of(
     ('return f"{node}/{life}"', "return node",
      "defence in depth: a holder gives no answer to a write that is older than what it has of that writer and ballot"))
 ELECTORATE = of(
-    "electorate",
+    "vote/electorate",
     (" or _arbiters(ledger.voters, goal, present.answering)", ""),
     ("for name in wanted}))", "for name in wanted if name in present.answering}))",
      "choice: who has not answered yet would be taken in later, and until then a majority of fewer would do"),
@@ -85,7 +85,7 @@ ELECTORATE = of(
     ("if life is not None and ledger.distrusted.get(name) != life:", "if life is not None:"),
     ("if goal.keys() != ledger.voters.keys() else None", "if False else None"))
 TURNS = of(
-    "turns",
+    "vote/candidacy",
     ("if place >= len(voting) and needed:", "if False:"),
     ("WATCHERS = 2 ", "WATCHERS = 0 "),
     ("self.comes_at = max(self.comes_at, now + _YIELD * self._beat_s)", "pass"),
@@ -94,7 +94,9 @@ TURNS = of(
     ("self.attempts = 1 if leader_seen_at > self._gave_up_at else self.attempts + 1", "self.attempts += 1",
      "speed: a candidate that was outbid once may wait up to four beats, in which an owner's lease can run out"))
 VOTING = of(
-    "voting",
+    "vote/voting",
+    (" or self.roll.is_out or self.writer.phase", " or self.writer.phase"),
+    ("if self.leads and self.roll.is_out:", "if False:"),
     ("not writer.elected(Promise(paxos.newest(self.blocks.values()), now, self.life))",
      "not writer.elected(Promise(None, now, self.life))"),
     ("writer.block(self.leads))\n        if answer is None or not answer.accepted:",
@@ -103,15 +105,11 @@ VOTING = of(
     ("self._own(now, writer.own)\n            if answer is None or not answer.accepted:",
      "self._own(now, writer.own)\n            if False:",
      "defence in depth: a writer's own holder is bound to it for A, and it gives up before that (3 beats, or A)"),
-    ("if writer.carried_on().version < self.ledger.version:", "if False:",
+    ("if writer.carried_on().version < self.roll.ledger.version:",
+     "if False:",
      "defence in depth: who has forgotten has another life than the ledger names, so its promise does not count"),
     ("if self.leads and now >= self.leads_until:", "if False:"),
     ("if answer.accepted and body.block.mbal != body.block.bal:", "if False:"),
-    ("self.name, nodes, self._electors, voters",
-     "self.name, nodes, [one for one in nodes if nodes[one].votes], voters"),
-    ("return self._nodes() if voters.needs(self.electorate(), self._cluster.nodes) \\\n            else [", "return ["),
-    ("return self._nodes() if voters.needs(self.electorate(), self._cluster.nodes) \\\n            else ["
-     "node for node in self._cluster.nodes if node != self.name]", "return self._nodes()"),
     ("if above > self.writer.ballot or (sent.bal", "if (sent.bal"),
     (" or (sent.bal != sent.mbal and refused_for_s > 0):", ":"),
     ("refused_for_s = max(refused_for_s, self.disks.refuses_for(now, event.holder))", "pass"),
@@ -129,14 +127,8 @@ VOTING = of(
      "speed: a node without a lease goes on showing a pulse, and its takeover waits until its host is reset"),
     ("or body.block.writer != sender", "",
      "defence in depth: the link floor authenticates the sender, and every node writes its own block only"),
-    ("or self.distrust or body.block.writer", "or body.block.writer"),
-    ("if self.distrust or self._holder is None or", "if self._holder is None or"),
-    ("hears = self._peers.hears_any(now, self.name) or voters.possible(self.electorate(), others)", "hears = True"),
-    ("voters.possible((voters.configured(self._cluster),), others)", "False"),
-    ("(self.votes or not self.life.endswith(voters.AFTER_LOSS))", "True",
-     "blind spot: the first ledger that a run hears of after a loss is an old one only where a frame comes late"),
-    (" and not self.distrust \\\n            and (self.votes", " \\\n            and (self.votes"),
-    ("if ledger.distrusted.get(self.name) == self.life and not self.distrust:", "if False:"),
+    ("or self.roll.distrust or body.block.writer", "or body.block.writer"),
+    ("if self.roll.distrust or self._holder is None or", "if self._holder is None or"),
     (" and body.request >= known.known_from:", ":"),
     ("elif lost or (self._overtaken and writer.phase == PREPARING):", "elif lost or self._overtaken:",
      "speed: a candidate whom the rest may still elect stands again a turn later: that may cost an owner"),
@@ -149,7 +141,7 @@ VOTING = of(
      "\n    def step_aside",
      "speed: what is under way is given up after 3 beats, not at once"))
 DISKS = of(
-    "disks",
+    "vote/disks",
     ("return max(others,", "return min(others,"),
     ("if before is None or block.led != before.led:", "if before is None:"),
     ("return self._promise_s if self", "return 0.0 if self",

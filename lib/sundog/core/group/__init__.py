@@ -1,0 +1,1 @@
+"""Groups: where they run, how they move, and what their owner does."""

@@ -1,0 +1,350 @@
+"""What this node does with its own groups: starts and stops what the ledger says, and reports how it went.
+
+A record is kept for every group that is, or may be, active here, and for one that has stopped until the ledger knows.
+What of an online group is ill is restarted here, and told to the leader where that does not help (ills.py).
+"""
+from dataclasses import dataclass, field, replace
+from typing import Dict, List, Mapping, Optional, Tuple
+
+from sundog.config.model import Cluster
+from sundog.core.group import moves, permits
+from sundog.core.group.ills import Ills
+from sundog.core.ledger import formats, lease, whys
+from sundog.core.ledger.effects import Activate, Deactivate, Effect, Journal, Restart
+from sundog.core.ledger.events import (
+    RESET,
+    Activated,
+    Deactivated,
+    GroupFailed,
+    Identified,
+    ResourceIll,
+    ResourceWell,
+    Restarted,
+)
+from sundog.core.ledger.frames import GroupReport
+from sundog.core.ledger.ledger import NEW, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger, shortened
+from sundog.core.ledger.upkeep import parts, suspended
+
+#: Adopted, not started by this daemon: part of it runs.
+PARTIAL = "partial"
+#: As in GroupReport, until the ledger has it online again.
+KEPT = "kept"
+_UP = ("starting", "online", PARTIAL, KEPT)
+_ADOPTED = ("online", PARTIAL, "stop-failed")
+_FOUND = whys.FOUND
+_OTHERWISE = "the configuration of this node gives it other pools, zones, addresses or services"
+
+
+@dataclass(frozen=True)
+class Local:
+    epoch: int
+    state: str                          # as in GroupReport, or PARTIAL
+    reason: str = ""
+    blocked: bool = False               # stop-failed, and the ledger knows
+    cure: str = ""                      # as in GroupReport
+    gentle: bool = False                # stopping: what has stopped may start again
+    known: Mapping[str, str] = field(default_factory=dict)      # what tells the things that it has here from others
+
+    def report(self, group: str) -> GroupReport:
+        state = "starting" if self.state == PARTIAL else self.state
+        return GroupReport(group, self.epoch, state, shortened(self.reason), self.cure, self.known)
+
+
+def adopted_state(found: str) -> str:
+    """Rule 8: what SMF says runs here already is kept; what does not stop is stopped again."""
+    return {"online": "online", "partial": PARTIAL}.get(found, "stop-failed")
+
+
+def _lacks(entry: Optional[GroupEntry], known: Mapping[str, str]) -> bool:
+    """Is something of it news to the ledger?"""
+    return entry is not None and bool(moves.news(entry, known))
+
+
+class Agent:
+    def __init__(self, name: str, boot_id: str, cluster: Cluster, sure: bool) -> None:
+        """`sure`: what earlier runs of the daemon may have left here is known."""
+        self.name, self.boot_id, self._cluster = name, boot_id, cluster
+        self.local: Dict[str, Local] = {}
+        self.active = False                             # something is, or may be, active here
+        self.reports: Tuple[GroupReport, ...] = ()      # what a heartbeat says of it
+        self.known = False                              # whether the daemon has said what runs here
+        self.unsure = not sure                          # a newer ledger may have more with this boot than ours
+        self._reconciled: Optional[Tuple[Ledger, Tuple[GroupReport, ...], bool, bool]] = None
+        self.fenced = False                             # rule 10: this host is to reset itself
+        self._ills = Ills(cluster.timing.timeout_s)
+
+    def _set(self, group: str, one: Optional[Local]) -> None:
+        if one is None:
+            del self.local[group]
+        else:
+            self.local[group] = one
+        self.active = any(one.state != "stopped" for one in self.local.values())
+        kept = {report.group: report for report in self.reports if report.group != group}
+        self.reports = tuple(kept.get(name) or one.report(name) for name, one in sorted(self.local.items()))
+
+    def said(self, ledger: Ledger) -> Tuple[GroupReport, ...]:
+        """The reports as they travel: what the leader can read, and without what the ledger has already."""
+        if ledger.format < formats.SECOND:
+            return tuple(formats.reduced(one, ledger.format) for one in self.reports)
+        return tuple(one if not one.known or _lacks(ledger.groups.get(one.group), one.known)
+                     else replace(one, known={}) for one in self.reports)
+
+    def configured(self, cluster: Cluster) -> None:
+        """Another configuration is in force on this node."""
+        self._cluster, self._reconciled = cluster, None
+
+    def stopping(self, group: str) -> bool:
+        one = self.local.get(group)
+        return one is None or one.state not in _UP and not one.gentle
+
+    def deadline(self, now: float, lease_until: Optional[float], standing: Optional[float]) -> Optional[float]:
+        """What failfast must hold: the end of the lease, or this very instant when the host must reset itself."""
+        if self.fenced:
+            return now if standing is None else min(now, standing)
+        if self._cluster.single and self.active:
+            return float("inf")                         # no other host waits for the end of a lease
+        return lease.deadline(self.active, lease_until, standing)
+
+    # ---- what happened here
+
+    def assigned(self, ledger: Ledger) -> Dict[str, str]:
+        """What the ledger has with this boot is taken to be here, whatever SMF says, as `adopt` takes it.
+
+        SMF stops nothing whose start has failed: it may be disabled and be there, and the daemon that knew is dead.
+        """
+        return {group: "stop-failed" if entry.state == STOP_FAILED else PARTIAL
+                for group, entry in ledger.held(self.name, self.boot_id).items()}
+
+    def adopt(self, groups: Mapping[str, str], ledger: Ledger) -> None:
+        self.known = True
+        for group, found in {**self.assigned(ledger), **groups}.items():
+            self._found(group, found, ledger)
+
+    def learned(self, ledger: Ledger) -> None:
+        """A newer ledger tells what may be here besides: the vote file may be lost, or an older copy."""
+        if self.unsure and self.known:
+            for group, found in self.assigned(ledger).items():
+                if group not in self.local:
+                    self._found(group, found, ledger)
+
+    def _found(self, group: str, found: str, ledger: Ledger) -> None:
+        entry, state = ledger.groups.get(group, NEW), adopted_state(found)
+        self._set(group, Local(entry.epoch, state, "" if state == "online" else _FOUND, known=entry.known))
+
+    def activated(self, event: Activated) -> List[Effect]:
+        one = self.local.get(event.group)
+        if one is None or one.epoch != event.epoch or one.state != "starting":
+            return []
+        if event.ok:
+            self._set(event.group, replace(one, state="online"))
+            return [Journal("GROUP-ONLINE", "notice", f"group {event.group} is online on {self.name}", event.group,
+                            self.name)]
+        return self._failed(event.group, one, event.reason)
+
+    def failed(self, now: float, event: GroupFailed, ledger: Ledger) -> List[Effect]:
+        """Where every leader knows what it means, the group stays up until there is a better place for it."""
+        one = self.local.get(event.group)
+        if one is None or one.state not in _UP:
+            return []
+        if one.state in ("online", KEPT) and ledger.format >= formats.SECOND and self._has(event.group, event.resource):
+            self._ills.gave_up(now, event)
+            return [self._ill(event.group, event.resource, event.reason)]
+        return self._failed(event.group, one, f"{event.resource}: {event.reason}")
+
+    def identified(self, event: Identified) -> List[Effect]:
+        one = self.local.get(event.group)
+        if one is None or one.state not in _UP or event.known.items() <= one.known.items():
+            return []
+        self._set(event.group, replace(one, known={**one.known, **event.known}))
+        return [Journal("POOL-REGUID", "notice", f"{thing} of group {event.group} has another GUID now, {guid} and not "
+                        f"{one.known[thing]} (zpool reguid): it is known by that", event.group, self.name)
+                for thing, guid in event.known.items()
+                if thing.startswith("pool ") and one.known.get(thing, guid) != guid]
+
+    # ---- what is ill
+
+    def _has(self, group: str, resource: str) -> bool:
+        return group in self._cluster.groups and any(
+            one.name == resource for one in self._cluster.groups[group].resources)
+
+    def _ill(self, group: str, resource: str, reason: str) -> Journal:
+        return Journal("RESOURCE-ILL", "warning", f"{resource} of group {group} is ill on {self.name}: {reason}", group,
+                       self.name)
+
+    def fell_ill(self, event: ResourceIll) -> List[Effect]:
+        known = event.group in self.local and self._has(event.group, event.resource)
+        return [self._ill(event.group, event.resource, event.reason)] if known and self._ills.fell_ill(event) else []
+
+    def well(self, event: ResourceWell) -> List[Effect]:
+        if not self._ills.well(event):
+            return []
+        said = f"{event.resource} of group {event.group} serves again on {self.name}"
+        return [Journal("RESOURCE-WELL", "notice", said, event.group, self.name)]
+
+    def restarted(self, now: float, event: Restarted) -> List[Effect]:
+        if not self._ills.restarted(now, event, self._cluster.groups.get(event.group)) or event.ok:
+            return []
+        return [Journal("RESTART-FAILED", "error", f"{event.resource} of group {event.group} could not be restarted on "
+                        f"{self.name}: {event.reason}", event.group, self.name)]
+
+    @property
+    def tends(self) -> bool:
+        """Is something ill, or was it when it was looked at last?"""
+        return self._ills.any
+
+    def tend(self, now: float, ledger: Ledger, may_start: bool) -> List[Effect]:
+        """Restart what is ill, if start methods would get their permits; and have the leader told."""
+        return [effect for group in self._ills.groups for effect in self._tend(now, group, ledger, may_start)]
+
+    def _tend(self, now: float, group: str, ledger: Ledger, may_start: bool) -> List[Effect]:
+        one, entry = self.local.get(group), ledger.groups.get(group, NEW)
+        if one is not None and one.state == KEPT:
+            return []                                   # what is heard of it now counts when it is online again
+        if one is None or one.state != "online" or group not in self._cluster.groups:
+            self._ills.forget(group)
+            return []
+        right = may_start and entry.state == ONLINE and entry.is_with(self.name, self.boot_id) \
+            and suspended(ledger.upkeep, group) is None
+        care = self._ills.care(now, self._cluster.groups[group], right, bool(whys.illness(entry)),
+                               parts(ledger.upkeep, group))
+        # Earlier versions would take it for something that a stop can end.
+        silent = care.cure == RESET and ledger.format < formats.SECOND
+        told = replace(one, reason="" if silent else care.reason, cure="" if silent else care.cure)
+        if told != one:
+            self._set(group, told)
+        if not care.restart:
+            return []
+        said = f"{care.restart} of group {group} is restarted on {self.name}: {care.why}"
+        return [Journal("RESTARTING", "notice", said, group, self.name),
+                Restart(group, one.epoch, care.restart, care.why)]
+
+    def _failed(self, group: str, one: Local, reason: str) -> List[Effect]:
+        """Stop what is left of it at once; the leader learns of the failure, then of the stop."""
+        self._set(group, Local(one.epoch, "failed", reason))
+        return [Journal("GROUP-FAILED", "error", f"group {group} failed on {self.name}: {reason}", group, self.name),
+                Deactivate(group, one.epoch, f"it failed: {reason}")]
+
+    def deactivated(self, event: Deactivated) -> List[Effect]:
+        one = self.local.get(event.group)
+        if one is None or one.epoch != event.epoch or one.state not in ("stopping", "failed"):
+            return []
+        if event.kept and not one.gentle:
+            return []                                   # of the order before this one, which nobody may give up
+        if event.kept:
+            self._set(event.group, replace(one, state=KEPT, reason=event.reason, gentle=False))
+            return [Journal("GROUP-KEPT", "warning", f"group {event.group} goes on on {self.name}: {event.reason}",
+                            event.group, self.name)]
+        if event.ok:
+            self._set(event.group, replace(one, state="stopped", gentle=False))
+            return [Journal("GROUP-STOPPED", "notice", f"group {event.group} has stopped on {self.name}", event.group,
+                            self.name)]
+        self._set(event.group, Local(one.epoch, "stop-failed", event.reason))
+        return [Journal("STOP-FAILED", "error", f"group {event.group} does not stop on {self.name}: {event.reason}",
+                        event.group, self.name)]
+
+    # ---- what the ledger wants
+
+    def depose(self, why: str) -> List[Effect]:
+        """This host is to reset itself at once: others may have what is active here, and a stop would write."""
+        if self.fenced or not self.active:
+            return []
+        self.fenced = True
+        return [Journal("SELF-FENCING", "error", f"{self.name} resets itself: {why}", "", self.name)]
+
+    def stop_all(self, why: str, doubtful: bool) -> List[Effect]:
+        """The cluster does not admit this node: it must not run anything. `doubtful`: it may have been paused."""
+        if doubtful and self.active:
+            return self.depose(f"it was paused, and the cluster does not admit it: {why}")
+        return [effect for group, one in list(self.local.items()) if one.state in (*_UP, "stop-failed")
+                for effect in self._stop(group, one.epoch, why)]
+
+    def reconcile(self, ledger: Ledger, may_start: bool, lags: bool = False) -> List[Effect]:
+        """Bring what is here to what the ledger says. `may_start`: a lease is in hand and the ledger is up to date.
+
+        `lags`: another configuration is in force than ours, and on its way. What it changes waits for it: started by
+        the one before, it would keep it out.
+        """
+        self.unsure = self.unsure and not may_start
+        done = self._reconciled
+        if done is not None and done[0] is ledger and done[1] is self.reports and done[2:] == (may_start, lags):
+            return []
+        self._reconciled = (ledger, self.reports, may_start, lags)
+        effects: List[Effect] = []
+        for group in {**self.local, **ledger.groups}:
+            entry = ledger.groups.get(group, NEW)
+            if entry.owner == self.name or group in self.local:
+                effects += self._reconcile(group, entry, may_start, lags)
+        return effects
+
+    def _reconcile(self, group: str, entry: GroupEntry, may_start: bool, lags: bool) -> List[Effect]:
+        one = self.local.get(group)
+        if not entry.is_with(self.name, self.boot_id):
+            return self._not_mine(group, one, may_start)
+        if may_start and one is not None and one.state in _ADOPTED and one.epoch < entry.epoch:
+            # It was adopted without the ledger: what runs here is what the ledger means.
+            one = replace(one, epoch=entry.epoch)
+            self._set(group, one)
+        if entry.state in (STARTING, ONLINE):
+            # A group that is new in the configuration waits until this node has that configuration.
+            return self._up(group, entry, one, lags) if may_start and group in self._cluster.groups else []
+        if one is None or (one.state == "stopped" and one.epoch < entry.epoch):
+            # Nothing runs here, and of this epoch nothing has: it was taken back before it was heard of.
+            self._set(group, Local(entry.epoch, "stopped"))
+            return []
+        if entry.state == STOPPING and entry.resets and one.state in _UP:
+            return self.depose(entry.why) if may_start else []
+        if entry.state == STOPPING:
+            retried = (one.state == "stop-failed" and one.blocked) or (one.gentle and not entry.gentle)
+            due = one.state in _UP and not (one.state == KEPT and entry.gentle) and not entry.waits_for
+            return self._stop(group, entry.epoch, entry.why, entry.gentle) if due or retried else []
+        return self._stop_failed(group, entry, one)
+
+    def _not_mine(self, group: str, one: Optional[Local], may_start: bool) -> List[Effect]:
+        if one is None:
+            return []
+        if one.state == "stopped":
+            self._set(group, None)
+        elif may_start and (one.state in _UP or (one.state == "stop-failed" and one.reason == _FOUND)):
+            return self._stop(group, one.epoch, f"the cluster has not assigned it to {self.name}")
+        elif one.state == "stop-failed" and one.reason != _FOUND and not self.fenced:
+            return self._fence(group)
+        return []
+
+    def _up(self, group: str, entry: GroupEntry, one: Optional[Local], lags: bool) -> List[Effect]:
+        if one is not None and one.epoch == entry.epoch and one.state == "stop-failed":
+            self._set(group, Local(entry.epoch, "failed", one.reason))
+            return [Deactivate(group, entry.epoch, "it was found failed")]
+        if one is not None and one.state == KEPT:
+            self._set(group, replace(one, state="online", reason=""))
+            return []
+        if one is not None and not (one.state == PARTIAL or (one.state == "stopped" and one.epoch != entry.epoch)):
+            return []
+        if (lags and entry.changed) or self._cluster.groups[group].holds != entry.holds:
+            # The configuration in force means something else by that name. What is only taken to be here would keep it
+            # out as well.
+            return self._failed(group, one, _OTHERWISE) if one is not None and one.state == PARTIAL else []
+        self._set(group, Local(entry.epoch, "starting", known=entry.known))
+        force = " by force" if entry.force else ""
+        return [Journal("GROUP-STARTING", "notice", f"group {group} starts{force} on {self.name}: {entry.why}", group,
+                        self.name),
+                Activate(group, permits.permit(group, self.name, entry))]
+
+    def _stop(self, group: str, epoch: int, why: str, gentle: bool = False) -> List[Effect]:
+        known = self.local[group].known if gentle else {}
+        self._set(group, Local(epoch, "stopping", gentle=gentle, known=known))
+        return [Journal("GROUP-STOPPING", "notice", f"group {group} stops on {self.name}: {why}", group, self.name),
+                Deactivate(group, epoch, why, gentle)]
+
+    def _stop_failed(self, group: str, entry: GroupEntry, one: Local) -> List[Effect]:
+        if entry.state != STOP_FAILED or one.state != "stop-failed" or one.blocked:
+            return []
+        self._set(group, replace(one, blocked=True))
+        return self._fence(group)
+
+    def _fence(self, group: str) -> List[Effect]:
+        """Rule 10: what does not stop ends with this host, if that is wanted."""
+        if not moves.fences(self._cluster.recovery.on_stop_failed):
+            return []
+        self.fenced = True
+        return [Journal("SELF-FENCING", "error", f"group {group} does not stop: {self.name} resets itself", group,
+                        self.name)]

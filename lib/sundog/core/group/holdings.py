@@ -1,0 +1,78 @@
+"""What groups are made of, their pools, zones and addresses, while another configuration changes that (rule 6). Pure.
+
+A leader may not have got the configuration yet that is in force: it starts nothing that has changed since its own.
+"""
+from dataclasses import replace
+from typing import Dict, Iterable, Mapping, Optional, Tuple
+
+from sundog.config.model import Cluster, Group
+from sundog.core.group import moves
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
+
+_DIFFERS = "what it is made of differs between the configuration in force and the leader's: the first is on its way, " \
+    "or cluster.yaml was changed by hand and has to be applied"
+
+
+def changes(groups: Iterable[str], ledger: Ledger) -> Ledger:
+    """The ledger of a configuration that changes these groups, each offline or extended."""
+    for name in groups:
+        ledger = ledger.with_group(name, replace(ledger.groups.get(name, GroupEntry()), changed=True))
+    return ledger
+
+
+def extensible(wanted: Mapping[str, Tuple[str, ...]], ledger: Ledger) -> Dict[str, Tuple[str, ...]]:
+    """Those of the groups that may come to hold these things while they run.
+
+    The ledger must know no added thing with another group: only an offline group inherits its GUID and its force.
+    """
+    if ledger.format < formats.SECOND:
+        return {}
+    held = {thing for entry in ledger.groups.values() for thing in entry.holds}
+    online = {name: set(entry.holds) for name, entry in ledger.groups.items() if entry.state == ONLINE}
+    return {name: holds for name, holds in wanted.items() if name in online and held & set(holds) == online[name]}
+
+
+def extended(groups: Mapping[str, Tuple[str, ...]], ledger: Ledger) -> Ledger:
+    """The ledger names what is added before any owner starts it, so that no other group gets it."""
+    for name, holds in groups.items():
+        ledger = ledger.with_group(name, replace(ledger.groups[name], holds=holds))
+    return ledger
+
+
+def covers(ledger: Ledger, group: Group) -> bool:
+    """May a node on which the group is active start the resources that were added to it?"""
+    entry = ledger.groups.get(group.name, NEW)
+    return entry.state != OFFLINE and entry.holds == group.holds
+
+
+def objection(group: Group, entry: GroupEntry, cluster: Cluster, ledger: Ledger) -> Optional[str]:
+    """Why the group cannot be started with what our configuration names; None: it can."""
+    lags = entry.changed and cluster.digest != ledger.config_digest
+    differs = lags or ((entry.epoch or entry.holds) and entry.holds != group.holds)
+    return _DIFFERS if differs else moves.taken(group, ledger)
+
+
+def followed(cluster: Cluster, ledger: Ledger, agreed: bool) -> Ledger:
+    """The ledger in which groups that are offline hold what the configuration in force says; the same one if they do.
+
+    All of them in one step, so that a pool which died with its host can still be imported by force, whichever group has
+    it now. With no group it is the operator's, who may have imported it anywhere. `agreed`: every node has that
+    configuration.
+    """
+    if cluster.digest != ledger.config_digest:
+        return ledger
+    groups = dict(ledger.groups)
+    known = {thing: told for entry in groups.values() for thing, told in entry.known.items()}
+    died = {thing for entry in groups.values() if entry.state == OFFLINE and entry.force for thing in entry.holds}
+    for name in {**groups, **cluster.groups}:
+        holds = cluster.groups[name].holds if name in cluster.groups else ()
+        entry = groups.get(name, NEW)
+        force = bool(died.intersection(holds)) or (entry.force and not entry.holds)
+        if entry.state == OFFLINE and (entry.changed or entry.epoch or force):
+            entry = replace(entry, holds=holds, force=force, known={one: known[one] for one in holds if one in known})
+        if entry.changed and agreed and name in cluster.groups:
+            entry = replace(entry, changed=False)
+        if entry != groups.get(name, NEW):
+            groups[name] = entry
+    return replace(ledger, groups=groups) if groups != ledger.groups else ledger

@@ -1,0 +1,156 @@
+"""What an owner does about ill resources of a group that is online here (docs/developer/architecture.md, Recovery).
+
+A resource is restarted, with what needs it, as often as its `steps` allow within their window; each restart ages by
+itself. What that does not help, or not any more, the leader is told (GroupReport.reason), which may move the group.
+While it stays the restarts go on as they age. Instants: this node's clock, seconds; each run of the daemon begins anew.
+"""
+from dataclasses import dataclass, replace
+from typing import AbstractSet, Dict, List, NamedTuple, Optional, Set, Tuple
+
+from sundog.config.model import Group, Resource
+from sundog.core.group import recovery
+from sundog.core.ledger.events import MOVE, RESET, RESTART, GroupFailed, ResourceIll, ResourceWell, Restarted
+
+#: Besides the cures of events.py: what was restarted has yet to show whether it is well.
+WAIT = "wait"
+_NEVER = float("-inf")
+
+
+@dataclass(frozen=True)
+class Ill:
+    reason: str
+    cure: str
+    told: bool = False                  # to the leader
+    restart_at: float = _NEVER          # not before: the leader may have a better place for the group
+    well_at: Optional[float] = None     # it was restarted: well from then on, unless somebody says that it is not
+
+
+class Care(NamedTuple):
+    """What is to be done now: a resource to restart, or none; what the leader is to know, as in GroupReport."""
+    restart: str = ""
+    why: str = ""                       # it is restarted
+    reason: str = ""
+    cure: str = ""
+
+
+class Ills:
+    """`patience_s`: how long a group that SMF has given up waits for the leader to move it."""
+
+    def __init__(self, patience_s: float) -> None:
+        self._patience_s = patience_s
+        self._ills: Dict[str, Dict[str, Ill]] = {}              # group -> resource
+        self._restarts: Dict[Tuple[str, str], List[float]] = {}
+        self._busy: Dict[str, str] = {}                         # group -> the resource that is being restarted
+        self._told: Set[str] = set()                            # groups of which the leader knows something ill
+
+    @property
+    def any(self) -> bool:
+        return bool(self._ills or self._told)
+
+    @property
+    def groups(self) -> List[str]:
+        """Those that have something ill, or had when they were looked at last."""
+        return [*self._ills, *(self._told - self._ills.keys())]
+
+    # ---- what is heard
+
+    def fell_ill(self, event: ResourceIll) -> bool:
+        """Says whether that is news: it is not when a restart has not helped."""
+        old = self._ills.get(event.group, {}).get(event.resource)
+        new = Ill(event.reason, event.cure)
+        # What SMF has given up the monitor finds ill as well: that is one failure, and another host still comes first.
+        self._put(event.group, event.resource,
+                  new if old is None else replace(new, told=old.told, restart_at=old.restart_at))
+        return old is None
+
+    def gave_up(self, now: float, event: GroupFailed) -> None:
+        """SMF has: it has restarted the resource itself, so another host comes first."""
+        self._put(event.group, event.resource, Ill(event.reason, RESTART, True, now + self._patience_s))
+
+    def well(self, event: ResourceWell) -> bool:
+        """Says whether it was ill."""
+        if event.resource not in self._ills.get(event.group, {}):
+            return False
+        self._drop(event.group, event.resource)
+        return True
+
+    def restarted(self, now: float, event: Restarted, group: Optional[Group]) -> bool:
+        """What was restarted is on trial, and so is all that needs it; or it has become worse. False: it was not ours.
+        """
+        if self._busy.get(event.group) != event.resource:
+            return False
+        del self._busy[event.group]
+        ills = self._ills.get(event.group, {})
+        if event.ok and group is not None:
+            for one in group.resources:
+                if one.name in ills and (one.name == event.resource or event.resource in needed(group, one)):
+                    ills[one.name] = replace(ills[one.name], well_at=now + recovery.shown_within_s(group, one))
+        elif event.resource in ills:
+            ill = ills[event.resource]
+            reason = f"{ill.reason.partition(_IN_VAIN)[0]}{_IN_VAIN}{event.reason}"
+            ills[event.resource] = replace(ill, reason=reason)
+        return True
+
+    def forget(self, group: str) -> None:
+        """It is not online here any more. Its restarts count on."""
+        self._ills.pop(group, None)
+        self._busy.pop(group, None)
+        self._told.discard(group)
+
+    def _put(self, group: str, resource: str, ill: Ill) -> None:
+        self._ills.setdefault(group, {})[resource] = ill
+
+    def _drop(self, group: str, resource: str) -> None:
+        del self._ills[group][resource]
+        if not self._ills[group]:
+            del self._ills[group]
+
+    # ---- what is done
+
+    def care(self, now: float, group: Group, may_restart: bool, stays: bool,
+             suspended: AbstractSet[str] = frozenset()) -> Care:
+        """`stays`: the leader leaves the group here. `suspended`: resources and monitors that lead to nothing."""
+        ills = self._ills.get(group.name, {})
+        for name in [name for name, ill in ills.items() if ill.well_at is not None and now >= ill.well_at]:
+            self._drop(group.name, name)
+        if suspended:
+            ills = {name: ill for name, ill in ills.items() if recovery.monitor_of(ill.reason) not in suspended}
+        cares = [self._of(now, group, one, ills[one.name], stays) for one in group.resources
+                 if one.name not in suspended
+                 if one.name in ills and not needed(group, one).intersection(ills)]
+        order = next((one for one in cares if one.restart), None)
+        if order is not None and may_restart and group.name not in self._busy:
+            self._busy[group.name] = order.restart
+            self._restarts[group.name, order.restart].append(now)
+            return self.care(now, group, False, stays, suspended)._replace(restart=order.restart, why=order.why)
+        told = max((one for one in cares if one.reason), key=lambda one: _WEIGHT[one.cure], default=Care())
+        (self._told.add if told.reason else self._told.discard)(group.name)
+        return Care("", "", told.reason, told.cure)
+
+    def _of(self, now: float, group: Group, resource: Resource, ill: Ill, stays: bool) -> Care:
+        of = group.name, resource.name
+        steps = recovery.steps(group, resource.name, ill.reason)
+        young = self._restarts[of] = [at for at in self._restarts.get(of, ()) if now < at + steps.restart_window_s]
+        waits = ill.well_at is not None or self._busy.get(group.name) == resource.name
+        may = ill.cure == RESTART and len(young) < steps.restarts
+        if not (ill.told or waits or may):
+            ill = self._ills[group.name][resource.name] = replace(ill, told=True)
+        cure = WAIT if waits else RESTART if may else MOVE if ill.cure == RESTART else ill.cure
+        return Care(resource.name if may and not waits and (stays or now >= ill.restart_at) else "", ill.reason,
+                    f"{resource.name}: {ill.reason}" if ill.told else "", cure)
+
+
+_IN_VAIN = "; its restart failed: "
+_WEIGHT = {WAIT: 0, RESTART: 1, MOVE: 2, RESET: 3}
+
+
+def needed(group: Group, resource: Resource) -> Set[str]:
+    """What a resource needs, also by way of others."""
+    found: Set[str] = set()
+    names = list(resource.needs)
+    while names:
+        name = names.pop()
+        if name not in found:
+            found.add(name)
+            names += [need for one in group.resources if one.name == name for need in one.needs]
+    return found

@@ -1,0 +1,155 @@
+"""What each node carries according to the ledger, and whether more fits there.
+
+A group counts on its owner until its stop is confirmed. It also counts on the node that it is on its way to.
+"""
+from typing import Collection, Dict, Iterable, List, Mapping, Optional, Sequence, Set, Tuple
+
+from sundog.config.model import Cluster, Group
+from sundog.core.ledger import whys
+from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry
+
+_DIGITS = 3                             # amounts have no more, so rounding keeps sums exact
+_SLACK = 1e-4
+
+
+def reserved(entry: GroupEntry) -> Optional[str]:
+    """The node that keeps room for a group on its way."""
+    on_its_way = entry.state == STOPPING or (entry.state == OFFLINE and not entry.why.startswith(whys.NOWHERE))
+    return entry.target if on_its_way and entry.wanted == ONLINE else None
+
+
+class Load:
+    """An index over the ledger's groups. Without it, placing each group would read all others."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.groups = cluster.groups
+        self.capacity = {name: node.capacity for name, node in cluster.nodes.items()}
+        self.on: Dict[str, Set[str]] = {name: set() for name in cluster.nodes}
+        self.used: Dict[str, Dict[str, float]] = {name: {} for name in cluster.nodes}
+        self.shares = dict.fromkeys(cluster.nodes, 0.0)
+        self.counts = dict.fromkeys(cluster.nodes, 0)
+        self.starting = dict.fromkeys(cluster.nodes, 0)
+        self.failures = dict.fromkeys(cluster.nodes, 0)
+        self.entries: Dict[str, GroupEntry] = dict.fromkeys(cluster.groups, NEW)
+        self._followed: Mapping[str, GroupEntry] = self.entries
+        self._yielding: Dict[str, Dict[int, List[str]]] = {}
+        self._whole: Dict[str, float] = {}
+
+    def follow(self, entries: Mapping[str, GroupEntry]) -> "Load":
+        """Bring the index up to date with a ledger's groups."""
+        if entries is not self._followed and entries is not self.entries:
+            for name in self.groups:
+                if entries.get(name, NEW) is not self.entries[name]:
+                    self.put(name, entries.get(name, NEW))
+            self._followed = entries
+        return self
+
+    def put(self, name: str, entry: GroupEntry) -> None:
+        self._count(name, self.entries[name], -1)
+        self._count(name, entry, 1)
+        self.entries[name], self._followed = entry, self.entries
+
+    def _count(self, name: str, entry: GroupEntry, sign: int) -> None:
+        for failure in entry.failures:
+            if failure.node in self.failures:
+                self.failures[failure.node] += sign
+        if entry.state == OFFLINE and entry.target is None:
+            return
+        for node in {None if entry.state == OFFLINE else entry.owner, reserved(entry)}:
+            if node is None or node not in self.on:
+                continue
+            if sign > 0:
+                self.on[node].add(name)
+            else:
+                self.on[node].discard(name)
+            self.counts[node] += sign
+            self._yielding.pop(node, None)
+            if entry.state == STARTING or node == entry.target:
+                self.starting[node] += sign
+            used = self.used[node]
+            for unit, amount in self.groups[name].rules.uses.items():
+                used[unit] = round(used.get(unit, 0.0) + sign * amount, _DIGITS)
+            self.shares[node] = self.share(node, used)
+
+    def share(self, node: str, amounts: Mapping[str, float]) -> float:
+        """The part of a node that these amounts take, in the unit where it is largest."""
+        capacity, largest = self.capacity[node], 0.0
+        for unit, amount in amounts.items():
+            part = amount and amount / (capacity.get(unit) or self._total(unit))
+            if part > largest:
+                largest = part
+        return largest
+
+    def _total(self, unit: str) -> float:
+        """A node without a limit is taken to be large enough for all groups."""
+        if unit not in self._whole:
+            self._whole[unit] = sum(group.rules.uses.get(unit, 0.0) for group in self.groups.values())
+        return self._whole[unit]
+
+    def using(self, node: str, coming: Iterable[Group] = (), going: Iterable[str] = ()) -> Dict[str, float]:
+        """What would be in use there."""
+        used, here = dict(self.used[node]), self.on[node]
+        changes = [(group, 1) for group in coming if group.name not in here] + [(self.groups[one], -1) for one in going]
+        for group, sign in changes:
+            for unit, amount in group.rules.uses.items():
+                used[unit] = round(used.get(unit, 0.0) + sign * amount, _DIGITS)
+        return used
+
+    def objection(self, coming: Sequence[Group], node: str, going: Collection[str] = ()) -> Optional[str]:
+        """Why these groups cannot all run on the node, once those `going` have left it."""
+        for group in coming:
+            for other in group.rules.apart:
+                if other in self.on[node] and other not in going:
+                    return f"{other} is there, and {group.name} runs apart from it"
+        for unit, free in self._spare(coming, node, going).items():
+            if free < -_SLACK:
+                return f"too little {unit} is free"
+        return None
+
+    def _spare(self, coming: Sequence[Group], node: str, going: Collection[str]) -> Dict[str, float]:
+        """What would be left of each limited unit that the coming groups use."""
+        capacity, used = self.capacity[node], self.used[node]
+        spare: Dict[str, float] = {}
+        for group in coming:
+            counted = group.name in self.on[node]
+            for unit, amount in group.rules.uses.items():
+                if unit in capacity:
+                    spare[unit] = spare.get(unit, capacity[unit] - used.get(unit, 0.0)) - (0.0 if counted else amount)
+        for name in going:
+            for unit, amount in self.groups[name].rules.uses.items():
+                if unit in spare:
+                    spare[unit] += amount
+        return spare
+
+    def victims(self, coming: Sequence[Group], node: str, may_stop: Collection[str]) -> Optional[List[str]]:
+        """The groups that have to leave the node so that these fit; None if that cannot be done.
+
+        Groups that stop anyway go first, then those of the lowest priority. None is named without need.
+        """
+        if self.objection(coming, node, may_stop) is not None:
+            return None
+        apart, spare = {name for group in coming for name in group.rules.apart}, self._spare(coming, node, may_stop)
+        going = []
+        for name in sorted(may_stop, key=lambda name: self._worth(name, node), reverse=True):
+            uses = self.groups[name].rules.uses
+            if_it_stays = {unit: free - uses.get(unit, 0.0) for unit, free in spare.items()}
+            if name in apart or (spare and min(if_it_stays.values()) < -_SLACK):
+                going.append(name)
+            else:
+                spare = if_it_stays
+        return going
+
+    def yielding(self, node: str, priority: int) -> List[str]:
+        """The groups there that leave anyway, or have a lower priority and can be stopped."""
+        known = self._yielding.setdefault(node, {})
+        if priority not in known:
+            known[priority] = [name for name in self.on[node] if self.leaves(name, node) or (
+                self.groups[name].rules.priority < priority and self.entries[name].state != STOP_FAILED)]
+        return known[priority]
+
+    def _worth(self, name: str, node: str) -> Tuple[bool, int, str]:
+        return not self.leaves(name, node), self.groups[name].rules.priority, name
+
+    def leaves(self, name: str, node: str) -> bool:
+        entry = self.entries[name]
+        return entry.state == STOPPING and entry.owner == node and entry.target != node

@@ -1,0 +1,97 @@
+"""A group that failed on a node is not placed there again for a while (rule 13). Seconds of the leader's clock."""
+import re
+from dataclasses import replace
+from typing import Dict, List, Optional, Tuple
+
+from sundog.config.model import Group, Resource, Steps
+from sundog.core.ledger.ledger import Failure, GroupEntry, shortened
+
+#: Failures of a group that keep their reason, and its characters: see ledger.shortened.
+_KEPT_REASONS = 2
+_LONGEST_REASON = 100
+_LOOKS = 2                              # of the longest kind, within which a restarted resource is found ill again
+_OF_RESOURCE = re.compile(r"([A-Za-z][A-Za-z0-9_-]{0,31}): ")
+_BY_MONITOR = re.compile(r"monitor ([A-Za-z][A-Za-z0-9_-]{0,31}): ")
+Learned = Dict[Tuple[str, str, int], float]     # (group, node, count) -> when this leader learned of the failure
+
+
+def objection(group: str, node: str, entry: GroupEntry) -> Optional[str]:
+    """Rule 13: why the group may not run on `node` again; None when nothing is held against it."""
+    failure = next((one for one in entry.failures if one.node == node), None)
+    if failure is None:
+        return None
+    times = "once" if failure.count == 1 else f"{failure.count} times"
+    why = f" ({failure.reason})" if failure.reason else ""
+    return f"failed here {times}{why}; cleared by 'sundog group clear {group}'"
+
+
+def resource_of(reason: str) -> str:
+    """Which resource a group's failure is about, as owners report it; empty: none, or all."""
+    found = _OF_RESOURCE.match(reason)
+    return found[1] if found is not None else ""
+
+
+def by_monitor(monitor: str, said: str) -> str:
+    """Why a resource is ill that one of its group's monitors has found so."""
+    return f"monitor {monitor}: {said}"
+
+
+def monitor_of(reason: str) -> str:
+    """The reverse of `by_monitor`; empty if no monitor has found it."""
+    found = _BY_MONITOR.match(reason)
+    return found[1] if found is not None else ""
+
+
+def steps(group: Group, resource: str, reason: str) -> Steps:
+    """What is done about it: as its monitor has it where that has found it, else as the resource itself."""
+    found = _BY_MONITOR.match(reason[len(resource) + 2:] if reason.startswith(f"{resource}: ") else reason)
+    monitors = [one.steps for one in group.monitors if found and (one.name, one.resource) == (found[1], resource)]
+    return next(iter(monitors + [one.steps for one in group.resources if one.name == resource]), Steps())
+
+
+def shown_within_s(group: Group, resource: Resource) -> float:
+    """So long after a restart of it everybody who looks at it has found out whether it is well."""
+    looks = [one.start_wait_s + one.tries * (one.watch.every_s + one.watch.within_s)
+             for one in group.monitors if one.resource == resource.name]
+    if resource.watch.on:
+        looks.append(_LOOKS * (resource.watch.every_s + resource.watch.within_s) + resource.settles_s)
+    return max(looks, default=0.0)
+
+
+def failed(entry: GroupEntry, node: str, reason: str, ran: bool = False) -> GroupEntry:
+    """The same entry with one more failure on `node`. `ran`: it was online there."""
+    before = next((one.count for one in entry.failures if one.node == node), 0)
+    others = [one for one in entry.failures if one.node != node]
+    older = max(0, len(others) - _KEPT_REASONS + 1)
+    others[:older] = [replace(one, reason=_no_more_than_its_name(one.reason)) for one in others[:older]]
+    return replace(entry, failures=(*others, Failure(node, before + 1, _short(reason), ran)))
+
+
+def _short(reason: str) -> str:
+    """Rather without what to do about it, which the journal has, than without its middle."""
+    return reason if len(reason) <= _LONGEST_REASON else shortened(reason.partition("; ")[0], _LONGEST_REASON)
+
+
+def _no_more_than_its_name(reason: str) -> str:
+    resource = resource_of(reason)
+    return f"{resource}: …" if resource else ""
+
+
+def last_resort(group: Group, entry: GroupEntry) -> List[str]:
+    """Where it was online, though not well, the latest first: better than nowhere. Once each (rule 13)."""
+    return [one.node for one in reversed(entry.failures) if one.ran and one.count == 1 and one.node in group.nodes]
+
+
+def cleared(entry: GroupEntry, node: str = "") -> GroupEntry:
+    """The same entry with the failures on `node` forgotten, or all of them."""
+    return replace(entry, failures=tuple(one for one in entry.failures if node and one.node != node))
+
+
+def forget(now: float, group: str, entry: GroupEntry, learned: Learned, window_s: float) -> GroupEntry:
+    """Drop failures older than the window; note in `learned` those seen for the first time."""
+    held = {(group, one.node, one.count) for one in entry.failures}
+    for gone in [key for key in learned if key[0] == group and key not in held]:
+        del learned[gone]               # forgotten or cleared: the next one of this count is another failure
+    kept = tuple(one for one in entry.failures
+                 if now < learned.setdefault((group, one.node, one.count), now) + window_s)
+    return entry if len(kept) == len(entry.failures) else replace(entry, failures=kept)

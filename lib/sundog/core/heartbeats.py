@@ -1,0 +1,80 @@
+"""What a node does each beat, and what its heartbeats say."""
+from typing import Dict, Mapping
+
+from sundog.core.ledger import formats
+from sundog.core.ledger.effects import Greet, Send
+from sundog.core.ledger.frames import Heartbeat
+from sundog.core.member import join
+from sundog.core.state import State
+
+
+class Heartbeats:
+    def __init__(self, state: State) -> None:
+        self._state, self.name, self.boot, self._out = state, state.name, state.boot, state.out
+        self._voting, self._following, self._peers = state.voting, state.following, state.peers
+        self._agent, self._asking, self._links, self._fork = state.agent, state.asking, state.links, state.fork
+        self.next_at = float("-inf")
+        self.unfit: Mapping[str, str] = formats.SHOWN
+        self._seq = 0
+        self._held = False                              # whether there was a lease at the last beat
+
+    def beat(self, now: float) -> None:
+        self.next_at = now + self._state.timing.beat_s
+        held = self._following.holds(now)
+        if self._held and not held:
+            self._state.say("LEASE-LOST", "warning",
+                            f"{self.name} has no lease any more: it has not heard a leader in time")
+        self._held = held
+        leadership, ledger = self._state.leadership, self._state.ledger
+        if leadership is not None and self._following.lags_for_long(now, leadership.elected_at) \
+                and any(node in self._voting.electorate()[0] for node in join.have(ledger, self._peers)):
+            self._voting.step_aside(now)                # who has the configuration in force starts what it changes
+        elif self._following.lags_for_long(now):
+            self._voting.stand_late()                   # or two that lag would take turns
+        self._voting.alive = held or (self._agent.active and self._following.lease_until is not None)
+        self._voting.beat(now)
+        self.report(now)
+        leader = self._state.leader
+        if leadership is None and leader is not None:
+            self._out += [Send(leader, ask) for ask in self._asking.open()]
+        self._out += self._asking.given_up(now)
+        self._out += self._links.look(now, self._peers)
+        peer = self._links.to_greet(self._state.leader)
+        if peer is not None:
+            self._out.append(Greet(peer))
+
+    def report(self, now: float) -> None:
+        """A heartbeat: to the leader; while there is none to those who may lead next, some at a time."""
+        body = self.said(now)
+        self._peers.heard(now, "self", self.name, self.boot.boot_id)
+        told = self._peers.beat(self.name, self.boot.boot_id, self.boot.incarnation, body)
+        leadership = self._state.leadership
+        if leadership is not None:
+            leadership.dirty |= told
+            leadership.remind(now, self._state.others(), self._state.timing.beat_s, self._state.ledger.version)
+            if self._voting.alone.forked:
+                # Who leads is followed by its beats only where it has forked.
+                self._out += [Send(node, body) for node in self._state.others()]
+            return
+        self._following.sent(now, self._seq)
+        leader = self._state.leader
+        for node in self._voting.roll.electors(self._seq) if leader is None else [leader]:
+            self._out.append(Send(node, body))
+
+    def said(self, now: float) -> Heartbeat:
+        self._seq += 1
+        unknown = self._unknown(now)
+        # What is only taken to be here could go on here, but for that: the leader is to give it to another.
+        reports = tuple(one for one in self._agent.said(self._state.ledger)
+                        if one.state != "starting" or one.group not in unknown)
+        return Heartbeat(self._seq, now, self._state.ledger.version, self.boot.hostid, reports,
+                         {**self.unfit, **unknown}, self._state.digest, self._voting.alone.vote,
+                         self._links.silent(now), self._fork.found, self._following.ballot, self._fork.succeeds)
+
+    def _unknown(self, now: float) -> Dict[str, str]:
+        """Groups of the ledger that this node cannot know: it has not got the configuration in force for long."""
+        if not self._following.lags_for_long(now):
+            return {}
+        known, entries = self._state.cluster.groups, self._state.ledger.groups
+        return {group: "it has not got the configuration that is in force" for group, entry in entries.items()
+                if group not in known or entry.changed or (entry.epoch and known[group].holds != entry.holds)}

@@ -1,0 +1,70 @@
+"""A group goes back to a node that it prefers: at once (`failback: automatic`), or in its window of the day.
+
+The core has no wall clock. While a window is open, the leader's daemon sends the request WINDOW (daemon/windows.py).
+"""
+from dataclasses import replace
+from typing import Optional, Tuple
+
+from sundog.config.model import Cluster, Group
+from sundog.core.group import moves, placement
+from sundog.core.lead.draft import Draft, View
+from sundog.core.ledger import whys
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger, Member
+
+#: Its `group` names the groups whose window is open, with commas.
+WINDOW = "failback-window"
+_HOME_AFTER = 10                        # L for which a preferred node is up before a group goes home to it
+
+
+def preferred(group: Group, owner: Optional[str]) -> Tuple[str, ...]:
+    """The nodes that the group would go back to from `owner`."""
+    return group.nodes[:group.nodes.index(owner)] if group.failback != "manual" and owner in group.nodes else ()
+
+
+def reconfigured(old: Cluster, ledger: Ledger) -> Ledger:
+    """Mark every group when a configuration is accepted, so that only failbacks that were due before it happen."""
+    return ledger.with_groups({
+        name: replace(entry, reconfigured=True, homes=preferred(old.groups[name], entry.owner))
+        for name, entry in ledger.groups.items() if name in old.groups and not entry.reconfigured
+        and (entry.state != OFFLINE or entry.why.startswith(whys.NOWHERE))})
+
+
+def send_home(view: View, draft: Draft, group: Group, nodes: placement.Nodes) -> None:
+    """Only to a node that this leader has heard long enough without a break.
+
+    What an operator or a new configuration has left elsewhere stays until that node has been away, and is back.
+    """
+    entry = draft.entry(group.name)
+    homes = preferred(group, entry.owner) if entry.state == ONLINE else ()
+    if not homes:
+        return
+    if (whys.chosen(entry) or entry.reconfigured) and view.chosen.get(group.name, (0, 0.0))[0] != entry.epoch:
+        view.chosen[group.name] = entry.epoch, view.now
+    if group.failback != "automatic" and group.name not in draft.windows:
+        return
+    for node in homes:
+        member = draft.ledger.members.get(node)
+        if member is not None \
+                and _left_at(view, group, entry, node) < _up_since(view, node, member) \
+                <= view.now - _home_after(view, node) and placement.objection(group, node, nodes, draft.ledger) is None:
+            draft.put(group.name, moves.stop(entry, f"{node}, where it prefers to run, is back", node, True))
+            return
+
+
+def _left_at(view: View, group: Group, entry: GroupEntry, node: str) -> float:
+    """When the group was left where it is on purpose; the node has to have come up after that."""
+    epoch, chosen_at = view.chosen.get(group.name, (0, 0.0))
+    return chosen_at if epoch == entry.epoch and (whys.chosen(entry) or node not in entry.homes) else float("-inf")
+
+
+def _home_after(view: View, node: str) -> float:
+    """Seconds; twice as long for each time that it has come back within the window (rule 13)."""
+    window_s = view.cluster.recovery.window_s
+    again = max(0, view.peers.returns(node, view.now - window_s) - 1)
+    least_s = _HOME_AFTER * view.cluster.timing.timeout_s
+    return max(least_s, min(window_s, least_s * (1 << again)))
+
+
+def _up_since(view: View, node: str, member: Member) -> float:
+    since = view.elected_at if node == view.me else view.peers.since(node, member.boot_id)
+    return max(since, view.elected_at)

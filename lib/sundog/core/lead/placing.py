@@ -1,0 +1,73 @@
+"""The leader starts what placement has decided, and retries groups that have failed on all their nodes."""
+from dataclasses import replace
+from typing import Dict, List
+
+from sundog.config.model import Group
+from sundog.core.group import holdings, moves, placement
+from sundog.core.lead import fencing
+from sundog.core.lead.draft import Draft, View
+from sundog.core.ledger import whys
+from sundog.core.ledger.ledger import STARTING, GroupEntry
+from sundog.core.ledger.upkeep import held
+from sundog.core.place import decide
+
+
+def place(view: View, draft: Draft, nodes: placement.Nodes) -> None:
+    due = decide.due(view.cluster, draft.ledger)
+    if not due:
+        return
+    for group in due if draft.ledger.config_version > 1 else ():
+        entry = draft.entry(group.name)
+        if entry.why in ("", whys.REMOVED) and not group.rules.independent:
+            draft.put(group.name, replace(entry, reconfigured=True))
+    barred = _barred(view, draft, due)
+    # Groups without a home are due at every beat, and many of them would keep the leader busy.
+    inputs = [view.cluster, draft.ledger, replace(nodes, load=None)]
+    if inputs != view.in_vain:
+        decisions = decide.decide(view.cluster, nodes, draft.ledger, barred)
+        changed = {name: _forced(view, draft, one.entry) for name, one in decisions.items()
+                   if one.entry != draft.ledger.groups.get(name)}
+        if changed:
+            draft.ledger = draft.ledger.with_groups(changed)
+        else:
+            view.in_vain[:] = inputs
+    for group in due:
+        entry = draft.entry(group.name)
+        if entry.failures and entry.why.startswith(whys.NOWHERE) and group.name not in barred:
+            _again(view, draft, group, nodes)
+
+
+def _barred(view: View, draft: Draft, due: List[Group]) -> Dict[str, str]:
+    """Group -> why it must not start on any node."""
+    groups, ledger = view.cluster.groups, draft.ledger
+    # No configuration gives one thing to two groups: only entries that differ from ours can have what another needs.
+    differing = replace(ledger, groups={name: entry for name, entry in ledger.groups.items()
+                                        if entry.holds and (name not in groups or entry.holds != groups[name].holds)})
+    barred = {}
+    for group in due:
+        one = held(ledger.upkeep, group.name) if ledger.upkeep else None
+        why = holdings.objection(group, draft.entry(group.name), view.cluster, differing) if one is None \
+            else f"{whys.SUSPENDED}{one}"
+        if why is not None:
+            barred[group.name] = why
+    return barred
+
+
+def _forced(view: View, draft: Draft, entry: GroupEntry) -> GroupEntry:
+    """Alone, we may not know of all that the other has had; its leases are over."""
+    force = draft.ledger.alone == view.me and entry.state == STARTING and entry.epoch > 1 and any(
+        node != view.me and not member.joined and not fencing.required(node, view.cluster)
+        for node, member in draft.ledger.members.items() if node in view.cluster.nodes)
+    return replace(entry, force=True) if force else entry
+
+
+def _again(view: View, draft: Draft, group: Group, nodes: placement.Nodes) -> None:
+    """What fails everywhere at once lacks something from outside, which may be back long before the failures age."""
+    node = None if view.retries.waits(view.now, group.name) else placement.once_more(group, nodes, draft.ledger)
+    if node is None:
+        return
+    draft.failed.add(group.name)
+    if view.retries.is_over(view.now, group.name):
+        entry = moves.start(draft.entry(group.name), node, draft.ledger.members[node].boot_id, whys.TRIED_AGAIN,
+                            group.holds)
+        draft.put(group.name, _forced(view, draft, entry))

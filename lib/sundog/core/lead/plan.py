@@ -1,0 +1,379 @@
+"""What the leader makes of the ledger, now: one new value from the chosen one and what it has heard. No state.
+
+Order: who is in, who is out, what owners report, what operators ask, where groups go, which go home.
+"""
+from dataclasses import replace
+from typing import Dict, List, Mapping, Optional, Tuple
+
+from sundog.config.model import Group
+from sundog.core.group import holdings, moves, placement, recovery
+from sundog.core.group.load import Load
+from sundog.core.lead import (
+    detaching,
+    failback,
+    fence_requests,
+    fencing,
+    fork,
+    links,
+    parting,
+    placing,
+    relief,
+    requests,
+    retiming,
+    upkeep,
+    whole,
+)
+from sundog.core.lead.draft import Draft, View
+from sundog.core.ledger import formats, whys
+from sundog.core.ledger.effects import Effect, Journal, Send
+from sundog.core.ledger.findings import Findings
+from sundog.core.ledger.frames import Ask, Refused, Told
+from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, STOPPING, Ledger, Member
+from sundog.core.ledger.upkeep import suspended
+from sundog.core.member import join, takeover
+from sundog.core.place import manual, stops
+from sundog.core.vote import arbiter, electorate, voters
+
+#: A node not heard for this part of L gets no group, and a new leader waits for these beats before it places any.
+_QUIET = 0.5
+_SETTLE_BEATS = 2
+_AT_REST = 0.5                          # of L: from one plan to the next while nothing waits
+_REMEMBERED = 16                        # requests in the ledger
+_UPGRADES = 30                          # L after which the leader names those that keep the ledger's format back
+
+
+def make(view: View, ledger: Ledger, asks: Mapping[str, Tuple[str, Ask]], learned: recovery.Learned,
+         present: electorate.Present) -> Draft:
+    """The next ledger, of the same version when nothing is to be changed."""
+    draft = Draft(ledger)
+    if not ledger.config_version:
+        draft.ledger = replace(ledger, config_version=1, config_digest=view.cluster.digest)
+    interrupted = view.cold_start.interrupted(view.cluster, ledger, view.peers)
+    _admit(view, draft)
+    present = _vote(view, draft, present)
+    _depose(view, draft)
+    fencing.follow(view, draft)
+    _follow_reports(view, draft)
+    # Who is away may come back with a configuration from before: for it what has changed since stays marked.
+    away = any(node not in ledger.members or not ledger.members[node].joined for node in view.cluster.nodes)
+    draft.ledger = holdings.followed(view.cluster, draft.ledger, present.agreed and not away)
+    _forget_failures(view, draft, learned)
+    _forget_removed(view, draft)
+    draft.ledger = upkeep.followed(view.cluster, draft.ledger)
+    draft.ledger = fork.settled(draft.ledger, view.me, view.fork)
+    _raise_format(view, draft)
+    _note_releases(view, draft)
+    draft.ledger = manual.held_back(view.cluster, draft.ledger, set())
+    nodes, before = nodes_seen(view, draft.ledger), draft.ledger
+    for origin, ask in asks.values():
+        outcome = _carry_out(view, draft, ask, nodes, present)
+        if outcome.ledger is not draft.ledger:
+            done = (*draft.ledger.carried_out, ask.ask)[-_REMEMBERED:]
+            outcome = replace(outcome, ledger=replace(outcome.ledger, carried_out=done))
+        draft.ledger = stops.taken_along(view.cluster.groups, draft.ledger, outcome.ledger)
+        draft.answers.append((origin, Told(ask.ask, outcome.ok, outcome.text, outcome.remedy, outcome.findings)))
+    if draft.ledger.config_version != before.config_version:
+        draft.ledger = failback.reconfigured(view.cluster, draft.ledger)
+        view.chosen.clear()
+    if draft.ledger.members is not before.members or draft.ledger.upkeep is not before.upkeep:
+        nodes = nodes_seen(view, draft.ledger)
+    if draft.confirmed:
+        fencing.follow(view, draft)
+    draft.ledger = whole.followed(view.cluster, draft.ledger)
+    draft.ledger = detaching.followed(draft.ledger)
+    retiming.follow(view, draft, ledger, present.agreed, away)
+    settled_at = _settled_at(view, draft.ledger)
+    if view.now < settled_at:
+        draft.wake_at = min(draft.wake_at, settled_at)
+    else:
+        draft.ledger = manual.held_back(view.cluster, draft.ledger, interrupted)
+        placing.place(view, draft, nodes)
+        _move_groups(view, draft, nodes)
+    draft.ledger = stops.in_order(view.cluster.groups, ledger, draft.ledger)
+    draft.wake_at = min(draft.wake_at, view.now + _look_again_after(view, draft))
+    draft.ledger = draft.ledger.allowed()
+    if draft.ledger is not ledger and draft.ledger != ledger:
+        draft.ledger = replace(draft.ledger, version=ledger.version + 1)
+    return draft
+
+
+def _settled_at(view: View, ledger: Ledger) -> float:
+    """When those that live have been heard, and what another leader may have changed is known."""
+    settled_at = view.elected_at + _SETTLE_BEATS * view.cluster.timing.beat_s
+    if view.cluster.arbiter is not None or any(voters.ARBITER in one for one in voters.in_force(ledger, {})):
+        # What another leader has changed by the arbiter's vote is not known here: its leases must end first.
+        settled_at = max(settled_at, view.led_at + ledger.wait_s(view.cluster.timing))
+    return settled_at
+
+
+def _look_again_after(view: View, draft: Draft) -> float:
+    """Seconds; a beat while anything waits. What is reported, or due at a known time, is not waited for."""
+    ledger = draft.ledger
+    at_rest = not (draft.waits or ledger.next_voters or view.cluster.arbiter) \
+        and all(member.joined for member in ledger.members.values()) \
+        and all(whole.at_rest(entry) for name, entry in ledger.groups.items()
+                if entry.state != OFFLINE or name in view.cluster.groups)
+    return _AT_REST * view.cluster.timing.timeout_s if at_rest else view.cluster.timing.beat_s
+
+
+def _carry_out(view: View, draft: Draft, ask: Ask, nodes: placement.Nodes,
+               present: electorate.Present) -> requests.Outcome:
+    if ask.ask in draft.ledger.carried_out:
+        # It comes again where its answer is lost and the leader dies: what was asked after it is not undone.
+        return requests.Outcome(draft.ledger, True, "it was carried out already")
+    if ask.op == requests.MEMBERS:
+        refused = _too_early(view, draft.ledger, ask) or _not_clean(view, draft.ledger, ask)
+        if refused is not None:
+            return refused
+    if ask.op == "links":
+        return requests.answered(ask, draft.ledger, links.findings(view))
+    if ask.op == "standbys":
+        alone = placement.alone(view.cluster.groups.values(), nodes, draft.ledger)
+        return requests.answered(ask, draft.ledger, Findings(alone))
+    if ask.op == requests.FITNESS:
+        return requests.answered(ask, draft.ledger, Findings(nodes.down, unfit=nodes.unfit))
+    if ask.op == failback.WINDOW:
+        draft.windows.update(ask.group.split(","))
+        return requests.Outcome(draft.ledger, True, "")
+    if ask.op == requests.VACATE:
+        draft.vacated.update(ask.node.split(","))
+        return requests.Outcome(draft.ledger, True, "")
+    if ask.op in upkeep.OPS:
+        return upkeep.carry_out(ask, view.cluster, draft.ledger, nodes)
+    if ask.op in retiming.OPS:
+        return retiming.carry_out(ask, view.cluster, draft.ledger)
+    if ask.op in detaching.OPS:
+        return detaching.carry_out(ask, draft.ledger)
+    if ask.op in whole.OPS:
+        return whole.carry_out(ask, view.cluster, draft.ledger)
+    if ask.op == parting.RETIRE:
+        return parting.answer(ask, view, draft.ledger, present)
+    if ask.op in fence_requests.OPS:
+        return fence_requests.carry_out(ask, view, draft)
+    return requests.carry_out(ask, draft.ledger, view.cluster.groups.get(ask.group), nodes, present)
+
+
+def _too_early(view: View, ledger: Ledger, ask: Ask) -> Optional[requests.Outcome]:
+    """The refusal where a node does not know that others come or go.
+
+    One that is away matters where one comes: back, and leading, it would not hear that, nor have it fenced.
+    """
+    if ledger.format >= formats.SECOND:
+        return None
+    nodes, gone = ask.node.split(","), requests.gone(ask.node, ledger)
+    comes = any(name not in ledger.members for name in nodes)
+    old = [node for node, newest in _formats(view).items() if newest < formats.SECOND and node in ledger.members
+           and (ledger.members[node].joined or (comes and node not in gone))]
+    if not old:
+        return None
+    return requests.Outcome(ledger, False, f"{', '.join(old)}: not heard yet, or of an earlier version",
+                            "sundog log tells it with FORMAT; a host that stays away is taken out first")
+
+
+def _not_clean(view: View, ledger: Ledger, ask: Ask) -> Optional[requests.Outcome]:
+    """The refusal of a configuration without a node that has something active without right.
+
+    Nobody listens to it once it is out, and what it has would start elsewhere.
+    """
+    timing = view.cluster.timing
+    for node in requests.gone(ask.node, ledger):
+        peer = view.peers.peers.get(node)
+        beat = None if peer is None else peer.beat
+        silent = beat is None or view.proofs.over(node, beat.boot_id) \
+            or view.now >= view.peers.spoke_at(node, beat.boot_id) + timing.timeout_s
+        wrong = [] if beat is None or silent else join.unclean(node, beat, ledger)
+        if wrong or join.has_yet_to_say(view.now, node, ledger, view.peers, timing):
+            what = f"{', '.join(wrong)} active there without right" if wrong else "it has yet to say what is active"
+            return requests.Outcome(ledger, False, f"{node} cannot leave the cluster yet: {what}",
+                                    "do the same again when that has stopped, or the host is off: sundog log")
+    return None
+
+
+def nodes_seen(view: View, ledger: Ledger) -> placement.Nodes:
+    """Which nodes could take a group, as the leader sees them."""
+    timeout_s = view.cluster.timing.timeout_s
+    down: Dict[str, str] = {}
+    unfit: Dict[str, Mapping[str, str]] = {}
+    for node, peer in view.peers.peers.items():
+        member = ledger.members.get(node)
+        if member is None or not member.joined:
+            down[node] = "it is not in the cluster now"
+        elif view.proofs.barred_at(node, member.boot_id) is not None:
+            down[node] = "it is kept from its disks, until it boots"
+        elif node != view.me and (peer.beat is None
+                                  or view.peers.heard_at(node, member.boot_id) < view.now - _QUIET * timeout_s):
+            down[node] = "the leader does not hear it"
+        elif node != view.me and view.now >= view.peers.deaf_at(node, member.boot_id) - (1 - _QUIET) * timeout_s:
+            down[node] = "it does not hear the leader"
+        elif peer.beat is not None and peer.beat.unfit:
+            unfit[node] = peer.beat.unfit
+    waits = {**_active_elsewhere(view, ledger), **fork.held(view.cluster, view.me, view.fork),
+             **upkeep.keeps(ledger, view.cluster.groups)}
+    down.update(upkeep.away(ledger, view.cluster.nodes))
+    return placement.Nodes(down, unfit, view.now < view.elected_at + timeout_s, waits, Load(view.cluster))
+
+
+def _active_elsewhere(view: View, ledger: Ledger) -> Dict[str, str]:
+    """Group -> why no node takes it for now: one that is heard says that it is active there, by right or not."""
+    waits: Dict[str, str] = {}
+    for node, peer in view.peers.peers.items():
+        beat = peer.beat
+        if node != view.me and join.has_yet_to_say(view.now, node, ledger, view.peers, view.cluster.timing):
+            waits.update(dict.fromkeys(view.cluster.groups, f"{node} has yet to say what is active there"))
+        if beat is not None and not view.proofs.over(node, beat.boot_id) \
+                and view.now < view.peers.spoke_at(node, beat.boot_id) + view.cluster.timing.timeout_s:
+            waits.update({name: f"{node} says that it is {one.state} there" for name, one in beat.groups.items()
+                          if one.state != "stopped" and ledger.groups.get(name, NEW).state == OFFLINE})
+    return waits
+
+
+def _admit(view: View, draft: Draft) -> None:
+    beat_s = view.cluster.timing.beat_s
+    for node, peer in view.peers.peers.items():
+        beat = peer.beat
+        member = draft.ledger.members.get(node)
+        if beat is not None and member is not None and join.is_member(node, beat.boot_id, draft.ledger) \
+                and beat.incarnation > member.incarnation:
+            draft.ledger = draft.ledger.with_member(node, replace(member, incarnation=beat.incarnation))
+        if member is None and view.cluster.digest != draft.ledger.config_digest:
+            continue                    # the configuration in force may not have it any more
+        if beat is None or (node != view.me and beat.vote in arbiter.FORKED) \
+                or join.is_member(node, beat.boot_id, draft.ledger) \
+                or view.now > view.peers.spoke_at(node, beat.boot_id) + join.SILENT_BEATS * beat_s:
+            continue
+        verdict = fencing.verdict(view, draft.ledger, node, beat) \
+            or join.verdict(view.now, node, beat, draft.ledger, view.peers, view.cluster.timing)
+        if isinstance(verdict, Refused):
+            draft.said += _refuse(view, draft.ledger, node, verdict)
+        elif verdict is None and view.now < view.peers.deaf_at(node, beat.boot_id):
+            if join.is_restored(node, beat.boot_id, beat.incarnation, draft.ledger):
+                draft.ledger = electorate.distrusting(draft.ledger, {node: draft.ledger.voters.get(node, "")})
+            draft.ledger = draft.ledger.with_member(node, Member(beat.boot_id, beat.incarnation, beat.hostid))
+            for group, entry in draft.ledger.groups.items():
+                if entry.owner == node and entry.state != OFFLINE and entry.boot_id != beat.boot_id:
+                    draft.put(group, moves.free(entry, f"{node} has booted again: what ran there before is gone"))
+
+
+def _refuse(view: View, ledger: Ledger, node: str, refused: Refused) -> List[Effect]:
+    # Who leaves takes its vote along: those who vote are taken in before that, so that a majority is left.
+    if refused.fatal and view.now < _settled_at(view, ledger):
+        return []
+    if node != view.me:
+        return [Send(node, refused)]
+    return join.left_for(node, refused) if refused.fatal else []
+
+
+def _vote(view: View, draft: Draft, present: electorate.Present) -> electorate.Present:
+    present = replace(present, leaving=frozenset(view.leaving), parting=parting.passing(view, draft.ledger),
+                      passive=frozenset(view.cluster.holders), nodes=frozenset(view.cluster.nodes))
+    step = electorate.step(draft.ledger, voters.wanted(view.cluster), present)
+    draft.said += parting.told(draft.ledger, step.ledger, present.parting)
+    draft.ledger, draft.waits = step.ledger, step.waits
+    return replace(present, waits=step.waits)
+
+
+def _formats(view: View) -> Dict[str, int]:
+    """The newest that each node has shown."""
+    return {node: formats.FIRST if peer.beat is None else formats.shown(peer.beat.unfit)
+            for node, peer in view.peers.peers.items()}
+
+
+def _raise_format(view: View, draft: Draft) -> None:
+    """Only by the configuration in force: a node that ours does not name might know less."""
+    if draft.ledger.format < formats.NEWEST and view.cluster.digest == draft.ledger.config_digest:
+        known = _formats(view)
+        draft.ledger = replace(draft.ledger, format=formats.agreed(draft.ledger.format, known.values()))
+        if view.now >= view.elected_at + _UPGRADES * view.cluster.timing.timeout_s:
+            draft.behind = ", ".join(sorted(node for node, newest in known.items() if newest < formats.NEWEST))
+
+
+def _note_releases(view: View, draft: Draft) -> None:
+    """Only the leader hears every node's version, and every node's status shows it."""
+    known = draft.ledger.releases
+    releases = {node: known.get(node, "") if peer.beat is None else peer.beat.unfit.get(formats.RELEASE, "")
+                for node, peer in view.peers.peers.items() if node in draft.ledger.members}
+    if draft.ledger.format >= formats.SECOND and releases != known:
+        draft.ledger = replace(draft.ledger, releases=releases)
+
+
+def _depose(view: View, draft: Draft) -> None:
+    timeout_s = draft.ledger.wait_s(view.cluster.timing)
+    for node, member in draft.ledger.members.items():
+        if not member.joined or fencing.is_this(view, node, member):
+            continue
+        barred_at = view.proofs.barred_at(node, member.boot_id)
+        heard_at = view.peers.heard_at(node, member.boot_id)
+        deaf_at = view.peers.deaf_at(node, member.boot_id)
+        if barred_at is not None or view.now >= deaf_at:
+            # It has had no lease from us for what it has said since.
+            heard_at = min(heard_at, deaf_at, float("inf") if barred_at is None else barred_at)
+        if takeover.objection(view.now, heard_at, view.led_at, timeout_s) is not None:
+            draft.wake_at = min(draft.wake_at, takeover.due(heard_at, view.led_at, timeout_s))
+            continue
+        over = "and the lease that it had has run out"
+        why = f"{node} is kept from its disks, {over}" if barred_at is not None \
+            else f"{node} does not hear this leader any more, {over}" if view.now >= deaf_at \
+            else f"{node} has been silent on all links for {timeout_s:g} s: its lease has run out"
+        since = f"last heard {view.now - heard_at:.3f} s ago" if heard_at > view.elected_at - timeout_s \
+            else "not heard since this leader was elected"
+        if not draft.ledger.is_detached(node, member.boot_id):
+            draft.said.append(Journal("NODE-DOWN", "warning", f"{why}; {since}", "", node))
+        draft.ledger = draft.ledger.with_member(node, replace(member, joined=False))
+
+
+def _follow_reports(view: View, draft: Draft) -> None:
+    for group, entry in draft.ledger.groups.items():
+        peer = view.peers.peers.get(entry.owner) if entry.owner is not None else None
+        if peer is None or peer.beat is None or entry.state == OFFLINE or peer.beat.boot_id != entry.boot_id:
+            continue
+        report, current = peer.beat.groups.get(group), peer.beat.version == draft.ledger.version
+        if report is not None:
+            resets = moves.fences(view.cluster.recovery.on_stop_failed)
+            draft.put(group, moves.after_report(entry, report, current, resets))
+            if entry.state == STOPPING and draft.entry(group).state == ONLINE:
+                draft.held_up.add(group)
+        elif current and entry.state == STARTING and group in peer.beat.unfit:
+            # It knows that it is to start it, and has not begun: nothing else would ever come of it.
+            draft.put(group, moves.stop(entry, f"it cannot start on {entry.owner}: {peer.beat.unfit[group]}"))
+
+
+def _forget_failures(view: View, draft: Draft, learned: recovery.Learned) -> None:
+    for group, entry in draft.ledger.groups.items():
+        if entry.failures or learned:
+            draft.put(group, recovery.forget(view.now, group, entry, learned, view.cluster.recovery.window_s))
+
+
+def _forget_removed(view: View, draft: Draft) -> None:
+    """A group that has left the configuration begins anew if it is ever added again; its epoch goes on."""
+    if view.cluster.digest == draft.ledger.config_digest:
+        for group, entry in draft.ledger.groups.items():
+            if group not in view.cluster.groups and entry.state == OFFLINE:
+                wanted = whole.wanted(draft.ledger)
+                draft.put(group, replace(entry, wanted=wanted, failures=(), target=None, why=whys.REMOVED))
+
+
+def _move_groups(view: View, draft: Draft, nodes: placement.Nodes) -> None:
+    """Running groups that are ill, that have to leave their node, or that go home."""
+    groups = view.cluster.groups
+    for group in groups.values():
+        before = draft.ledger
+        if before.upkeep and suspended(before.upkeep, group.name) is not None:
+            continue
+        relief.relieve(view, draft, group, nodes)
+        if not view.holdups.waits(view.now, group.name):
+            _send_off(draft, group, nodes)
+            failback.send_home(view, draft, group, nodes)
+        draft.ledger = stops.taken_along(groups, before, draft.ledger)
+    before = draft.ledger
+    upkeep.empty(view, draft, nodes)
+    draft.ledger = stops.taken_along(groups, before, draft.ledger)
+
+
+def _send_off(draft: Draft, group: Group, nodes: placement.Nodes) -> None:
+    """From a node that an operator takes out of the cluster, as soon as another can take it."""
+    entry = draft.entry(group.name)
+    if entry.state == ONLINE and entry.owner in draft.vacated:
+        staying = replace(nodes, down={**nodes.down, **dict.fromkeys(draft.vacated, "it leaves the cluster")})
+        target = placement.place(group, staying, draft.ledger).node
+        if target is not None:
+            draft.put(group.name, moves.stop(entry, f"{entry.owner}{whys.NOT_THERE}", target, True))

@@ -1,0 +1,96 @@
+"""What the leader does about a group that is ill where it runs, and that a restart there does not help. Pure.
+
+It moves, if another node could run it now, if it has not moved for such a reason as often as `recovery.moves` allows,
+and if the same resource has not failed elsewhere lately. Else it stays, says so, and the configured final action is
+taken. Never is a working copy given up for none.
+"""
+from dataclasses import replace
+from typing import Optional, Tuple
+
+from sundog.config.model import Group, Steps
+from sundog.core.group import moves, placement, recovery
+from sundog.core.group.ills import WAIT
+from sundog.core.lead import fence_requests
+from sundog.core.lead.draft import Draft, View
+from sundog.core.ledger import formats, whys
+from sundog.core.ledger.events import MOVE, RESET
+from sundog.core.ledger.frames import GroupReport
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
+
+
+def relieve(view: View, draft: Draft, group: Group, nodes: placement.Nodes) -> None:
+    """The next step for an online group, by what its owner has said last."""
+    entry = draft.entry(group.name)
+    report = _report(view, group.name, entry)
+    if entry.state != ONLINE or report is None or (report.epoch, report.state) != (entry.epoch, "online"):
+        return
+    if report.reason in ("", whys.FOUND):
+        if whys.illness(entry):
+            draft.put(group.name, replace(entry, why=whys.SERVES_AGAIN))
+    elif report.cure != WAIT and not nodes.awaited:
+        draft.put(group.name, _relieved(view, draft, group, nodes, report))
+
+
+def _report(view: View, group: str, entry: GroupEntry) -> Optional[GroupReport]:
+    """What the boot that has the group says of it."""
+    peer = view.peers.peers.get(entry.owner) if entry.owner is not None else None
+    beat = None if peer is None else peer.beat
+    return beat.groups.get(group) if beat is not None and beat.boot_id == entry.boot_id else None
+
+
+def _relieved(view: View, draft: Draft, group: Group, nodes: placement.Nodes, report: GroupReport) -> GroupEntry:
+    entry, cure = draft.entry(group.name), report.cure or MOVE
+    assert entry.owner is not None
+    resource = recovery.resource_of(report.reason)
+    steps = recovery.steps(group, resource, report.reason)
+    target, because = _elsewhere(draft, group, entry, resource, steps, nodes)
+    if target is not None and whys.illness(entry) and view.tours.waits(view.now, group.name):
+        target, because = None, "it was ill wherever it went, so that it waits longer each time before it moves"
+    if target is not None and cure == RESET:
+        because = _cost_of_reset(view, draft, group, entry, nodes)
+        target = None if because else target
+    why = whys.ill(entry.owner, report.reason)
+    failed = recovery.failed(entry, entry.owner, report.reason, ran=True)
+    if target is not None:
+        draft.relieved.add(group.name)
+        return replace(moves.stop(failed, why, target), resets=cure == RESET)
+    if cure == MOVE and steps.final == "stop-group":
+        return replace(moves.stop(entry, f"{why}; it is stopped, {whys.FINAL}"), wanted=OFFLINE)
+    if cure == MOVE and steps.final == "reset-host" and draft.ledger.format >= formats.SECOND \
+            and all(one.node != entry.owner for one in entry.failures) \
+            and not fence_requests.costs_majority(view, draft.ledger, entry.owner):
+        # Once: where it comes back to a host that was reset for it, it stays.
+        return replace(moves.stop(failed, f"{why}; the host is reset, {whys.FINAL}"), resets=True)
+    return replace(entry, why=whys.stays_ill(entry.owner, report.reason, because))
+
+
+def _elsewhere(draft: Draft, group: Group, entry: GroupEntry, resource: str, steps: Steps,
+               nodes: placement.Nodes) -> Tuple[Optional[str], str]:
+    """Where it goes; or None, and why it stays."""
+    others = placement.others(group, nodes, draft.ledger)
+    if not others:
+        return None, "it has no other node"
+    too = [one.node for one in entry.failures if one.node in others and recovery.resource_of(one.reason) == resource]
+    if resource and too:
+        return None, f"{resource} has failed on {too[-1]} as well, so that moving does not help"
+    if sum(one.count for one in entry.failures if one.ran) >= steps.moves:
+        return None, f"it moves no more than {steps.moves} times for that (recovery.moves)"
+    against = [(node, placement.objection(group, node, nodes, draft.ledger)) for node in others]
+    target = next((node for node, why in against if why is None), None)
+    return target, "; ".join(f"{node}: {why}" for node, why in against if why is not None)
+
+
+def _cost_of_reset(view: View, draft: Draft, group: Group, entry: GroupEntry, nodes: placement.Nodes) -> str:
+    """What speaks against the reset of its host; empty: nothing. Other groups there must have a place to go, too."""
+    if not moves.fences(view.cluster.recovery.on_stop_failed):
+        return f"only a reset of {entry.owner} would help, and recovery.on_stop_failed is block"
+    if fence_requests.costs_majority(view, draft.ledger, entry.owner or ""):
+        return f"only a reset of {entry.owner} would help, and without it no majority of votes is left"
+    for name, other in draft.ledger.held(entry.owner or "", entry.boot_id).items():
+        report, configured = _report(view, name, other), view.cluster.groups.get(name)
+        if name == group.name or (report is not None and report.cure == RESET):
+            continue
+        if configured is None or all(node == entry.owner or placement.objection(configured, node, nodes, draft.ledger)
+                                     for node in configured.nodes):
+            return f"only a reset of {entry.owner} would help, and group {name} there has no other node to go to"
+    return ""

@@ -1,0 +1,139 @@
+"""A change of the ledger, told to an operator. Codes: docs/reference/events.md."""
+from dataclasses import replace
+from typing import List, Mapping, Optional, Tuple
+
+from sundog.core.lead import fencing
+from sundog.core.ledger import timeouts, whys
+from sundog.core.ledger.effects import Journal
+from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger, Member
+from sundog.core.ledger.upkeep import done, held, subject
+
+_SAID: Mapping[str, Tuple[str, str, str]] = {
+    STARTING: ("ASSIGNED", "notice", "goes to {owner}"),
+    STOPPING: ("STOPPING", "notice", "is to stop on {owner}"),
+    OFFLINE: ("OFFLINE", "notice", "is offline"),
+    STOP_FAILED: ("BLOCKED", "error", "stays with {owner}"),
+}
+
+
+def lines(old: Ledger, new: Ledger) -> List[Journal]:
+    """What changed between two ledgers, one line for each member and group."""
+    told = [_joined(name, new) for name, member in new.members.items()
+            if member.joined and _whole(member) != _whole(old.members.get(name))]
+    for name, entry in new.groups.items():
+        before = old.groups.get(name, NEW)
+        told += _health(name, before, entry)
+        told += _among_groups(name, before, entry)
+        on_its_way = entry.state == OFFLINE and bool(entry.waits_for) and before.state != ONLINE
+        quiet = on_its_way or (entry.state == ONLINE and not entry.why.startswith(fencing.WAITS))
+        if quiet or (entry.state, entry.epoch, entry.why) == (before.state, before.epoch, before.why):
+            continue
+        told.append(_group(name, entry))
+    told += _voters(old, new) + _upkeep(old, new) + _timeouts(old, new) + _detached(old, new)
+    if new.config_version != old.config_version:
+        told.append(Journal("CONFIG-VERSION", "notice", f"configuration {new.config_version} is in force"))
+    if new.format != old.format:
+        told.append(Journal("FORMAT", "notice", f"every node knows format {new.format} of the ledger, which is in use "
+                            "from now on: no earlier version of Sundog can join any more"))
+    return told
+
+
+def _health(name: str, before: GroupEntry, entry: GroupEntry) -> List[Journal]:
+    """Of a group that goes on where it is: why, where it was to stop; what is ill, once; and that it serves again."""
+    if entry.state == ONLINE and before.state == STOPPING:
+        said = f"group {name} stays on {entry.owner}: {entry.why}"
+        return [Journal("STAYS", "warning", said, name, entry.owner or "")]
+    ill, was = whys.illness(entry), whys.illness(before)
+    if entry.state != ONLINE or ill == was:
+        return []
+    return [Journal("GROUP-ILL", "error", f"group {name} is {entry.why}", name, entry.owner or "") if ill else
+            Journal("GROUP-WELL", "notice", f"group {name} serves again on {entry.owner}", name, entry.owner or "")]
+
+
+def _among_groups(name: str, before: GroupEntry, entry: GroupEntry) -> List[Journal]:
+    told = []
+    if entry.state == STOPPING != before.state and entry.why.startswith(whys.MAKES_ROOM):
+        told.append(Journal("DISPLACED", "warning", f"group {name} loses its place on {entry.owner}: {entry.why}", name,
+                            entry.owner or ""))
+    if entry.waits_for and (entry.state != before.state or not before.waits_for):
+        step = "start" if entry.state == OFFLINE else "stop"
+        told.append(Journal("GROUP-WAITS", "notice", f"the {step} of group {name} waits for "
+                            f"{', '.join(entry.waits_for)}: {entry.why}", name, entry.owner or ""))
+    return told
+
+
+def _whole(member: Optional[Member]) -> Optional[Member]:
+    """What makes a member another one: not that its daemon was started again."""
+    return None if member is None else replace(member, incarnation=0)
+
+
+def _voters(old: Ledger, new: Ledger) -> List[Journal]:
+    told = [Journal("VOTE-DISTRUSTED", "error", f"{name} does not vote: it has forgotten what it acknowledged; "
+                    "remove /var/sundog/ledger there and restart its coordinator, or label a disk anew", "", name)
+            for name, life in new.distrusted.items() if old.distrusted.get(name) != life]
+    if new.next_voters and new.next_voters != old.next_voters:
+        told.append(Journal("VOTERS-CHANGE", "notice", f"the vote holders change from {_names(old.voters)} to "
+                            f"{_names(new.next_voters)}"))
+    elif new.voters != old.voters:
+        told.append(Journal("VOTERS", "notice", f"the vote holders are {_names(new.voters)}"))
+    return told
+
+
+def _upkeep(old: Ledger, new: Ledger) -> List[Journal]:
+    if new.upkeep == old.upkeep:
+        return []
+    return [Journal("MAINTENANCE", "warning", f"{subject(name)} is {done(name)}: {one}")
+            for name, one in new.upkeep.items() if old.upkeep.get(name) != one] + \
+        [Journal("MAINTENANCE-OVER", "notice", f"{subject(name)} is in service again, after: {one}")
+         for name, one in old.upkeep.items() if name not in new.upkeep]
+
+
+def _timeouts(old: Ledger, new: Ledger) -> List[Journal]:
+    told = [Journal("STRETCHED", "warning", f"{timeouts.subject(name)} is stretched {one.factor:g} times: "
+                    f"{one.reason} ({one.by})", name)
+            for name, one in new.stretches.items() if old.stretches.get(name) != one]
+    told += [Journal("STRETCH-OVER", "notice", f"the stretch of {timeouts.subject(name)} is over", name)
+             for name in old.stretches if name not in new.stretches]
+    if old.timeouts is not None and new.timeouts is not None and old.timeouts.wait_s != new.timeouts.wait_s:
+        told.append(Journal("TIMEOUT-CHANGED", "notice", f"a silent host loses its groups after "
+                            f"{new.timeouts.wait_s:g} s now; it was {old.timeouts.wait_s:g} s"))
+    return told
+
+
+def _detached(old: Ledger, new: Ledger) -> List[Journal]:
+    told = [Journal("DETACHED-OVER", "notice", f"no group runs without a coordinator on {node} any more", "", node)
+            for node in old.detached if node not in new.detached]
+    for node, one in new.detached.items():
+        groups = sorted(new.held(node, one.boot_id))
+        if node not in old.detached:
+            told.append(Journal("DETACHED", "warning", f"the coordinator of {node} may end; running on there without "
+                                f"it: {', '.join(groups)}", "", node))
+        told += [Journal("STILL-DETACHED", "error", f"group {name} is no longer suspended, but the coordinator of "
+                         f"{node} is still stopped: nothing watches or moves it", name, node)
+                 for name in groups if held(old.upkeep, name) and not held(new.upkeep, name)]
+    return told
+
+
+def _names(voters: Mapping[str, str]) -> str:
+    return ", ".join(f"{name} ({life})" if life else f"{name} (not heard yet)" for name, life in sorted(voters.items()))
+
+
+def _joined(name: str, ledger: Ledger) -> Journal:
+    member = ledger.members[name]
+    return Journal("JOINED", "notice", f"{name} is in the cluster, boot {member.boot_id[:8]}", "", name)
+
+
+def _group(name: str, entry: GroupEntry) -> Journal:
+    if entry.why.startswith(fencing.WAITS):
+        return Journal("WAITS-FOR-FENCE", "warning", f"group {name} stays with {entry.owner}: {entry.why}", name,
+                       entry.owner or "")
+    if entry.state == OFFLINE and entry.why.startswith(f"{whys.NOWHERE}{whys.SUSPENDED}"):
+        return Journal("SUSPENDED-DOWN", "error", f"group {name} is down, and stays so: {entry.why}", name,
+                       entry.owner or "")
+    code, severity, text = _SAID[entry.state]
+    if entry.state == STARTING and entry.force:
+        code, severity = "TAKEOVER", "warning"
+    if entry.state == STOPPING and entry.target:
+        code, text = "MOVE", "moves from {owner} to {target}"
+    said = text.format(owner=entry.owner, target=entry.target)
+    return Journal(code, severity, f"group {name} {said}: {entry.why}", name, entry.owner or "")

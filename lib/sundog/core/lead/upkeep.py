@@ -1,0 +1,118 @@
+"""Maintenance, as the leader sees to it: what is suspended stays as it is, and a drained node is emptied. Pure.
+
+A suspension takes nothing from what keeps two owners apart: owners are deposed, and fenced, as ever. It only keeps the
+leader from stopping or placing a group, so whatever it is, and however long, no group runs twice.
+"""
+from dataclasses import replace
+from typing import Dict, List, Mapping
+
+from sundog.config.model import Cluster
+from sundog.core.group import moves, placement
+from sundog.core.lead.draft import Draft, View
+from sundog.core.lead.requests import Outcome
+from sundog.core.ledger import formats, whys
+from sundog.core.ledger.frames import Ask
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOPPING, GroupEntry, Ledger, shortened
+from sundog.core.ledger.upkeep import CLUSTER, Upkeep, done, drained, held, key, subject, suspended
+
+#: Of a node if the request names one, else of a group, else of the cluster.
+SUSPEND, RESUME = "suspend", "resume"
+OPS = (SUSPEND, RESUME)
+TOO_EARLY = ("not every host has shown yet that its version of Sundog knows of maintenance",
+             "upgrade those that 'sundog log' names with FORMAT-WAITS; after a start it takes a few seconds")
+_LONGEST = 100                          # characters of a reason
+
+
+def carry_out(ask: Ask, cluster: Cluster, ledger: Ledger, nodes: placement.Nodes) -> Outcome:
+    name = key(ask.group, ask.node)
+    if ask.op == RESUME:
+        return _resume(ask, name, ledger)
+    if ledger.format < formats.SECOND:
+        return Outcome(ledger, False, *TOO_EARLY)
+    is_part = ask.group in cluster.parts
+    if (ask.node and ask.node not in cluster.nodes) or (ask.group and not is_part and ask.group not in cluster.groups):
+        return Outcome(ledger, False, f"there is no {name}", "sundog status lists groups and nodes")
+    busy = [] if ask.node or is_part else _on_their_way(ask.group, cluster, ledger, nodes)
+    if busy:
+        return Outcome(ledger, False, f"{', '.join(busy)}: on its way, and would stay down",
+                       "try again when it is online; or 'sundog group offline' it first")
+    new = _said(ask.voters)
+    return Outcome(replace(ledger, upkeep={**ledger.upkeep, name: new}), True,
+                   f"{subject(name)} is {done(name)}: {new}")
+
+
+def words(upkeep: Upkeep) -> "tuple[str, ...]":
+    """As a request carries it."""
+    return (upkeep.reason, upkeep.by, str(upkeep.since), str(upkeep.until), "fails-over" if upkeep.fails_over else "")
+
+
+def _said(said: "tuple[str, ...]") -> Upkeep:
+    reason, by, since, until, fails_over = said
+    return Upkeep(shortened(reason, _LONGEST), shortened(by, _LONGEST // 2), int(since), int(until), bool(fails_over))
+
+
+def _resume(ask: Ask, name: str, ledger: Ledger) -> Outcome:
+    """`digest`: the end that has passed; another one that was set since does not end with it."""
+    old = ledger.upkeep.get(name)
+    if old is None or (ask.digest and ask.digest != str(old.until)):
+        return Outcome(ledger, True, f"{subject(name)} is not in maintenance")
+    left = {one: entry for one, entry in ledger.upkeep.items() if one != name}
+    return Outcome(replace(ledger, upkeep=left), True, f"{subject(name)} is in service again")
+
+
+def followed(cluster: Cluster, ledger: Ledger) -> Ledger:
+    """Without what the configuration in force has no more."""
+    names = {CLUSTER, *map(key, cluster.groups), *(key(node=node) for node in cluster.nodes)}
+    names.update(name for name in ledger.upkeep if name.partition(" ")[2] in cluster.parts)
+    if ledger.config_digest != cluster.digest or ledger.upkeep.keys() <= names:
+        return ledger
+    return replace(ledger, upkeep={name: one for name, one in ledger.upkeep.items() if name in names})
+
+
+def _on_their_way(group: str, cluster: Cluster, ledger: Ledger, nodes: placement.Nodes) -> List[str]:
+    """Groups that a suspension would keep offline in the middle of a move or start."""
+    found = []
+    for name in [group] if group else sorted(cluster.groups):
+        entry = ledger.groups.get(name, GroupEntry())
+        starts = entry.state == OFFLINE and held(ledger.upkeep, name) is None \
+            and (nodes.awaited or placement.place(cluster.groups[name], nodes, ledger).node is not None)
+        if entry.wanted == ONLINE and (entry.state in (STARTING, STOPPING) or starts):
+            found.append(name)
+    return found
+
+
+def keeps(ledger: Ledger, groups: Mapping[str, object]) -> Dict[str, str]:
+    """Group -> why no node takes it, for placement."""
+    if not ledger.upkeep:
+        return {}
+    found = {name: held(ledger.upkeep, name) for name in groups}
+    return {name: f"{whys.SUSPENDED}{one}" for name, one in found.items() if one is not None}
+
+
+def away(ledger: Ledger, nodes: Mapping[str, object]) -> Dict[str, str]:
+    """Node -> why it takes no group, for placement."""
+    found = {name: drained(ledger.upkeep, name) for name in nodes} if ledger.upkeep else {}
+    return {name: f"it is drained: {one}" for name, one in found.items() if one is not None}
+
+
+def empty(view: View, draft: Draft, nodes: placement.Nodes) -> None:
+    """The next group goes from each drained node when the one before is online elsewhere, the largest last.
+
+    What no other node takes goes on there: stopped it would serve nobody.
+    """
+    for node in view.cluster.nodes if draft.ledger.upkeep else ():
+        one = drained(draft.ledger.upkeep, node)
+        if one is None:
+            continue
+        why = whys.drained(node, str(one))
+        if any(entry.why == why and entry.state != ONLINE and entry.wanted == ONLINE
+               for entry in draft.ledger.groups.values()):
+            continue
+        here = [group for name, group in view.cluster.groups.items()
+                if draft.entry(name).owner == node and draft.entry(name).state == ONLINE
+                and suspended(draft.ledger.upkeep, name) is None and not view.holdups.waits(view.now, name)]
+        for group in placement.smallest_first(here, node, view.cluster):
+            target = placement.place(group, nodes, draft.ledger).node
+            if target is not None:
+                draft.put(group.name, moves.stop(draft.entry(group.name), why, target, True))
+                break

@@ -1,0 +1,69 @@
+"""All groups at once: `sundog cluster stop` and `sundog cluster start`. Pure.
+
+While a cluster is stopped its groups are wanted STOPPED, in the ledger, so that it outlasts every boot. For hosts of
+any version that is not ONLINE: nothing is placed. `start` brings back just these, and none that was offline before.
+"""
+from dataclasses import replace
+from typing import List
+
+from sundog.config.model import Cluster
+from sundog.core.group import moves
+from sundog.core.lead.requests import Outcome
+from sundog.core.ledger import whys
+from sundog.core.ledger.frames import Ask
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
+
+STOPPED = "stopped"
+STOP, STOP_ANYWAY, START = "stop-cluster", "stop-cluster-anyway", "start-cluster"
+OPS = (STOP, STOP_ANYWAY, START)
+_STARTED_WHY = "an operator started the cluster"
+
+
+def carry_out(ask: Ask, cluster: Cluster, ledger: Ledger) -> Outcome:
+    return _start(ledger) if ask.op == START else _stop(cluster, ledger, ask.op == STOP)
+
+
+def is_stopped(ledger: Ledger) -> bool:
+    return any(entry.wanted == STOPPED for entry in ledger.groups.values())
+
+
+def wanted(ledger: Ledger) -> str:
+    """What is wanted of a group that the cluster has not had yet."""
+    return STOPPED if is_stopped(ledger) else ONLINE
+
+
+def at_rest(entry: GroupEntry) -> bool:
+    return entry.state == (ONLINE if entry.wanted == ONLINE else OFFLINE)
+
+
+def followed(cluster: Cluster, ledger: Ledger) -> Ledger:
+    """A group that comes into the configuration of a stopped cluster waits with the others."""
+    if is_stopped(ledger):
+        for name in cluster.groups.keys() - ledger.groups.keys():
+            ledger = ledger.with_group(name, _stopped(GroupEntry()))
+    return ledger
+
+
+def _stopped(entry: GroupEntry, gentle: bool = False) -> GroupEntry:
+    new = replace(moves.stop(entry, whys.CLUSTER_STOPPED, None, gentle), wanted=STOPPED, target=None)
+    new = new if gentle else replace(new, gentle=False)
+    return replace(new, why=whys.CLUSTER_STOPPED) if entry.state == OFFLINE else new
+
+
+def _stop(cluster: Cluster, ledger: Ledger, gentle: bool) -> Outcome:
+    """`gentle`: but for groups that somebody uses, which go on."""
+    stopping: List[str] = []
+    for name in sorted({*cluster.groups, *ledger.groups}):
+        entry = ledger.groups.get(name, GroupEntry())
+        due = entry.wanted == ONLINE or (entry.gentle and not gentle)
+        if due and (name in cluster.groups or entry.state != OFFLINE):
+            ledger = ledger.with_group(name, _stopped(entry, gentle))
+            stopping += [] if entry.state == OFFLINE else [f"{name} on {entry.owner}"]
+    return Outcome(ledger, True, f"stops {', '.join(stopping)}" if stopping else "no group runs")
+
+
+def _start(ledger: Ledger) -> Outcome:
+    names = sorted(name for name, entry in ledger.groups.items() if entry.wanted == STOPPED)
+    for name in names:
+        ledger = ledger.with_group(name, replace(ledger.groups[name], wanted=ONLINE, why=_STARTED_WHY))
+    return Outcome(ledger, True, f"starts {', '.join(names)}" if names else "the cluster was not stopped")

@@ -1,0 +1,108 @@
+"""What a node does when it is elected and while it leads: it plans, proposes and grants leases."""
+from collections import deque
+from typing import Deque
+
+from sundog.core.heartbeats import Heartbeats
+from sundog.core.lead import proofs
+from sundog.core.lead.leadership import Leadership, Waiting
+from sundog.core.ledger import formats
+from sundog.core.ledger.frames import (
+    Heartbeat,
+)
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.member import join
+from sundog.core.state import State
+from sundog.core.vote.electorate import Present
+
+_FIRST_PROBE = 0.25                     # of a beat: after its election a leader's next probe leaves so soon
+_EARLY = 64                             # two beats of 32 nodes
+
+
+class Leading:
+    def __init__(self, state: State, heartbeats: Heartbeats) -> None:
+        self._state, self.name, self.boot, self._out = state, state.name, state.boot, state.out
+        self._voting, self._following, self._peers = state.voting, state.following, state.peers
+        self._heartbeats = heartbeats
+        self.early: Deque[Waiting] = deque(maxlen=_EARLY)       # heartbeats that came while we did not lead
+        self.proposed = False                           # a ledger, in this step
+
+    def lead(self, now: float) -> None:
+        """Take in what was chosen, plan, propose; once in a step, so that every ledger is durable before the next."""
+        voting = self._voting
+        while True:
+            chosen, voting.chosen = voting.chosen, None
+            if chosen is not None:
+                self._chosen(chosen)
+            if voting.elected:
+                self.proposed = True                   # the ledger that this one carries on
+                self._begin_to_lead(now)
+            leadership = self._state.leadership
+            if leadership is None or voting.writer.busy or not voting.leading(now) \
+                    or not (leadership.dirty or now >= leadership.plan_at):
+                return
+            if self.proposed:
+                leadership.plan_at = now
+                return
+            agreed = join.all_have(self._state.digest, self._state.ledger, self._peers, self.name)
+            present = Present(voting.roll.answering(now), voting.memories.suspects, agreed, voting.roll.ages(now))
+            ledger = leadership.plan(now, self._state.cluster, self._peers, self._state.ledger, present,
+                                     self._state.fork.view(voting.arbiter.absent), voting.writer.timeout_s)
+            self._refuse_self(now)
+            if ledger is not None:
+                self.proposed = True
+                voting.propose(now, ledger)
+
+    def _begin_to_lead(self, now: float) -> None:
+        voting = self._voting
+        voting.elected = False
+        ballot = voting.writer.ballot
+        self._following.lead(ballot, self._state.ledger.version)
+        early = [one for one in self.early if now < one[0] + self._state.timing.timeout_s]
+        self._state.leadership = Leadership(now, self.name, ballot, voting.led_at, self._state.asking, early, self._out)
+        self._state.say("LEADER-ELECTED", "notice", f"{self.name} leads the cluster, ballot {ballot[0]}")
+        self._peers.forget_beats(now, self.name)
+        self._heartbeats.report(now)
+        self._state.leadership.announce(self._state.others(), self._state.ledger.version)
+        # The answers are heartbeats, which get their leases when a majority has acknowledged another probe.
+        self._heartbeats.next_at = min(self._heartbeats.next_at, now + _FIRST_PROBE * self._state.timing.beat_s)
+
+    def _chosen(self, ledger: Ledger) -> None:
+        before = self._state.ledger
+        self._state.learn(ledger)
+        if self._state.leadership is not None and ledger.version > before.version:
+            self._state.leadership.chosen(self._state.now, before, ledger, self._state.others())
+
+    def _refuse_self(self, now: float) -> None:
+        """Who leads and is no member is told so by nobody else."""
+        own = self._peers.peers[self.name].beat
+        if own is None or self._state.is_member(self.name, self.boot.boot_id):
+            return
+        wrong = join.unclean(self.name, own, self._state.ledger)
+        if wrong:
+            self._state.stop_refused(now, f"{', '.join(wrong)} active here without right", "they are being stopped")
+
+    # ---- leases
+
+    def renew(self, now: float) -> None:
+        """The leases of a leader's followers and its own, by the same reckoning: its probes are its heartbeats."""
+        if self._state.leadership is None or not self._voting.leading(now):
+            return
+        self._lease(now, self._state.leadership)
+        if self._state.is_member(self.name, self.boot.boot_id):
+            self._following.hold(self._voting.acknowledged_at, self._state.ledger.lease_s(self._state.timing))
+
+    def may_have_lease(self, now: float, leadership: Leadership, node: str, boot_id: str, body: Heartbeat) -> bool:
+        coming = self._voting.writer.own.ledger or self._state.ledger
+        return self._state.is_member(node, boot_id) \
+            and not join.may_restart(node, boot_id, body.groups, self._state.ledger, coming) \
+            and proofs.leasable(leadership.proofs.course(node, boot_id)) \
+            and now < self._peers.deaf_at(node, boot_id)
+
+    def _lease(self, now: float, leadership: Leadership) -> None:
+        """The heartbeats that are due get their leases, if that is still right."""
+        for _, node, boot_id, beat in leadership.due(self._voting.acknowledged_at):
+            if self.may_have_lease(now, leadership, node, boot_id, beat):
+                self._peers.peers[node].leased_at = now
+                ledger = self._state.ledger
+                lease_s = ledger.lease_s(self._state.timing) if ledger.format >= formats.SECOND else 0.0
+                leadership.grant(node, beat, ledger.version, lease_s)

@@ -1,0 +1,171 @@
+"""The ledger's value: who may run what. One frozen value, replaced whole through a majority of vote holders.
+
+A group's entry moves only along LEGAL; every activation has a new epoch. Nothing here decides when to move.
+"""
+from dataclasses import dataclass, field, replace
+from typing import Dict, FrozenSet, Mapping, Optional, Tuple
+
+from sundog.config.model import Cluster, Timing
+from sundog.core.ledger import formats
+from sundog.core.ledger.timeouts import Stretch, Timeouts
+from sundog.core.ledger.upkeep import Upkeep
+
+OFFLINE, STARTING, ONLINE, STOPPING, STOP_FAILED = "offline", "starting", "online", "stopping", "stop-failed"
+
+#: From each state, the states that one change may lead to. Takeover is any state -> OFFLINE, with the reason.
+LEGAL: Mapping[str, FrozenSet[str]] = {
+    OFFLINE: frozenset({STARTING, OFFLINE}),
+    STARTING: frozenset({ONLINE, STOPPING, OFFLINE}),
+    ONLINE: frozenset({STOPPING, OFFLINE, ONLINE}),
+    STOPPING: frozenset({OFFLINE, STOP_FAILED, ONLINE}),        # online on the same epoch: a gentle stop was given up
+    STOP_FAILED: frozenset({OFFLINE, STOPPING}),
+}
+_LONGEST_WHY = 300
+
+
+def shortened(text: str, longest: int = _LONGEST_WHY) -> str:
+    """At most `longest` characters of it, without its middle: a command says first what it did, and last what is wrong.
+
+    A ledger has to fit into a datagram and a slot of a disk even when all groups have failed on all nodes; the journal
+    of the node that it happened on has every reason, and the whole of it.
+    """
+    if len(text) <= longest:
+        return text
+    last = longest // 2
+    return f"{text[:longest - last - 1]}…{text[-last:]}"
+
+
+@dataclass(frozen=True)
+class Failure:
+    """A group failed on a node: it is not placed there again within recovery.window (rule 13).
+
+    `count` failures so far; the window is counted by the leader's own clock from when it learned of it.
+    """
+    node: str
+    count: int
+    reason: str                         # begins with the resource: "db: it does not answer"
+    ran: bool = field(default=False, metadata=formats.IN_SECOND)        # all of it was online, though not well
+
+
+@dataclass(frozen=True)
+class GroupEntry:
+    state: str = OFFLINE
+    owner: Optional[str] = None         # the node it is assigned to; kept while OFFLINE only as "last owner"
+    epoch: int = 0                      # grows by one with every STARTING
+    boot_id: str = ""                   # the owner's boot that this epoch was given to
+    force: bool = False                 # zpool import -f is allowed: the previous owner was fenced or its lease ran out
+    why: str = ""                       # the reason for the last change, a sentence for the operator
+    wanted: str = ONLINE                # what the operator wants: ONLINE or OFFLINE
+    target: Optional[str] = None        # the node an orderly move goes to
+    failures: Tuple[Failure, ...] = ()
+    holds: Tuple[str, ...] = ()         # pools, zones, addresses, … that it was started with (Group.holds)
+    changed: bool = False               # by the configuration in force, which some nodes may not have yet
+    resets: bool = field(default=False, metadata=formats.IN_SECOND)     # stopping: by a reset of its owner
+    gentle: bool = field(default=False, metadata=formats.IN_SECOND)     # stopping: not if somebody uses it
+    # Of what it holds, what tells it from others of that name ("pool tank" -> its GUID): nothing else is taken for it.
+    known: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)
+    # Offline or stopping: the groups that its start, or its stop, waits for.
+    waits_for: Tuple[str, ...] = field(default=(), metadata=formats.IN_SECOND)
+    # A configuration was applied in this run or wait. It then displaces no group, and is due back only at `homes`.
+    reconfigured: bool = field(default=False, metadata=formats.IN_SECOND)
+    homes: Tuple[str, ...] = field(default=(), metadata=formats.IN_SECOND)
+
+    def is_with(self, node: str, boot_id: str) -> bool:
+        """Does the ledger have it with this boot of the node?"""
+        return self.owner == node and self.boot_id == boot_id and self.state != OFFLINE
+
+
+#: The entry of a group that the ledger does not have yet.
+NEW = GroupEntry()
+
+
+@dataclass(frozen=True)
+class Member:
+    """A node as the cluster last admitted it."""
+    boot_id: str
+    incarnation: int
+    hostid: str
+    joined: bool = True                 # False: deposed; comes back clean or not at all (rule 11)
+
+
+@dataclass(frozen=True)
+class Detached:
+    """A boot whose groups run without coordinator and lease: its silence proves nothing (lead/detaching.py)."""
+    boot_id: str
+    incarnation: int                    # the run of the coordinator that may disarm failfast
+    version: int                        # of the first ledger that says so
+
+
+@dataclass(frozen=True)
+class Ledger:
+    version: int = 0
+    config_version: int = 0
+    config_digest: str = ""
+    members: Mapping[str, Member] = field(default_factory=dict)
+    groups: Mapping[str, GroupEntry] = field(default_factory=dict)
+    voters: Mapping[str, str] = field(default_factory=dict)         # holder -> life; empty: the configuration's
+    next_voters: Mapping[str, str] = field(default_factory=dict)    # the set to come, during a change; else empty
+    distrusted: Mapping[str, str] = field(default_factory=dict)     # holder -> its life that never votes again
+    alone: str = ""                     # the node that has made this by the arbiter's vote, without the other
+    carried_out: Tuple[str, ...] = ()   # the last requests that changed it, by name: none is carried out twice
+    format: int = field(default=formats.FIRST, metadata=formats.IN_SECOND)      # every node knows it (formats.py)
+    upkeep: Mapping[str, Upkeep] = field(default_factory=dict, metadata=formats.IN_SECOND)     # see upkeep.key
+    releases: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)      # node -> its Sundog
+    timeouts: Optional[Timeouts] = field(default=None, metadata=formats.IN_SECOND)
+    stretches: Mapping[str, Stretch] = field(default_factory=dict, metadata=formats.IN_SECOND)  # by group; "": all
+    detached: Mapping[str, Detached] = field(default_factory=dict, metadata=formats.IN_SECOND)  # by node
+
+    def timing(self, configured: Cluster) -> Timing:
+        """The pace of a node with this configuration."""
+        if self.timeouts is None:
+            return configured.timing
+        # A cluster.yaml edited by hand is the way out of a timeout that is too short to elect anybody.
+        own_s = 0.0 if configured.digest == self.config_digest else configured.timing.timeout_s
+        return Timing(max(self.timeouts.timeout_s, own_s))
+
+    def lease_s(self, timing: Timing) -> float:
+        """L for the leases that a leader grants by this ledger."""
+        return timing.timeout_s if self.timeouts is None else self.timeouts.lease_s
+
+    def wait_s(self, timing: Timing) -> float:
+        """How long a node must be silent before all its leases are over."""
+        return timing.timeout_s if self.timeouts is None else self.timeouts.wait_s
+
+    def is_detached(self, node: str, boot_id: str) -> bool:
+        return node in self.detached and self.detached[node].boot_id == boot_id
+
+    def held(self, node: str, boot_id: str) -> Dict[str, GroupEntry]:
+        """The groups that it has with this boot of the node."""
+        return {name: entry for name, entry in self.groups.items() if entry.is_with(node, boot_id)}
+
+    def with_group(self, name: str, entry: GroupEntry) -> "Ledger":
+        """The same ledger with one group's entry replaced. Raises ValueError on an illegal change of state."""
+        return self.with_groups({name: entry})
+
+    def with_groups(self, entries: Mapping[str, GroupEntry]) -> "Ledger":
+        """As `with_group`, for many at once."""
+        groups: Dict[str, GroupEntry] = dict(self.groups)
+        for name, entry in entries.items():
+            was = groups[name].state if name in groups else OFFLINE
+            if entry.state != was and entry.state not in LEGAL[was]:
+                raise ValueError(f"group {name}: {was} -> {entry.state} is not a legal change")
+            if entry.state != STOPPING and (entry.gentle or entry.resets):
+                entry = replace(entry, gentle=False, resets=False)
+            if entry.waits_for and (entry.state != was or (was == OFFLINE and entry.wanted != ONLINE)):
+                entry = replace(entry, waits_for=())
+            if entry.reconfigured and (entry.state == OFFLINE) != (was == OFFLINE):
+                entry = replace(entry, reconfigured=False, homes=())
+            groups[name] = entry
+        return replace(self, groups=groups)
+
+    def allowed(self) -> "Ledger":
+        """Without what its format does not have; the same one if there is nothing of it."""
+        if self.format >= formats.NEWEST:
+            return self
+        groups = {name: formats.reduced(entry, self.format) for name, entry in self.groups.items()}
+        return self if groups == self.groups else replace(self, groups=groups)
+
+    def with_member(self, name: str, member: Member) -> "Ledger":
+        members: Dict[str, Member] = dict(self.members)
+        members[name] = member
+        return replace(self, members=members)

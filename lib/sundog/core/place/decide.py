@@ -1,0 +1,104 @@
+"""Where does each group start that is wanted and offline? One pure function, used by the leader and by forecasts.
+
+Groups are taken by priority, then in the order of `after`, then the least flexible and the largest first.
+"""
+from dataclasses import dataclass, replace
+from typing import Dict, List, Mapping, Optional, Tuple
+
+from sundog.config.model import Cluster, Group
+from sundog.core.group import choice, moves, objections, placement
+from sundog.core.group.load import Load
+from sundog.core.group.objections import Nodes
+from sundog.core.ledger import whys
+from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
+
+
+@dataclass(frozen=True)
+class Decision:
+    """A group's next entry in the ledger. `reason`: why this node, or why none."""
+    entry: GroupEntry
+    reason: str
+
+
+def due(cluster: Cluster, ledger: Ledger) -> List[Group]:
+    """The groups that need a node."""
+    entries = ((group, ledger.groups.get(name, NEW)) for name, group in cluster.groups.items())
+    return [group for group, entry in entries if entry.state == OFFLINE and entry.wanted == ONLINE]
+
+
+def decide(cluster: Cluster, nodes: Nodes, ledger: Ledger, barred: Mapping[str, str]) -> Dict[str, Decision]:
+    """A decision for each group that needs a node, and for each that has to stop for one.
+
+    `barred`: group -> why it must not start anywhere.
+    """
+    placer = _Placer(cluster, nodes, ledger, barred)
+    for group in sorted(due(cluster, ledger), key=placer.turn):
+        placer.place(group)
+    return placer.decisions
+
+
+class _Placer:
+    """Each decision goes into a private copy of the ledger, so that the next one counts with it."""
+
+    def __init__(self, cluster: Cluster, nodes: Nodes, ledger: Ledger, barred: Mapping[str, str]) -> None:
+        self.decisions: Dict[str, Decision] = {}
+        self._load = Load(cluster).follow(ledger.groups)
+        self._nodes = replace(nodes, load=self._load, held={**nodes.held, **barred})
+        self._ledger = replace(ledger, groups=self._load.entries)
+        self._barred, self._given = barred, ledger.groups
+
+    def turn(self, group: Group) -> Tuple[int, int, int, float]:
+        rules = group.rules
+        return -rules.priority, rules.depth, len(group.nodes), -self._load.share(group.nodes[0], rules.uses)
+
+    def place(self, group: Group) -> None:
+        name, nodes, ledger = group.name, self._nodes, self._ledger
+        entry = ledger.groups[name]
+        found = choice.choose(group, nodes, ledger)
+        if name in self._barred:
+            self._nowhere(name, self._barred[name])
+        elif found is not None and not choice.is_early(group, found, nodes, ledger):
+            self._go(group, found)
+        elif entry.why.startswith(whys.STOPS_BEFORE) and objections.lacking(group, ledger):
+            self._put(name, replace(entry, target=None), entry.why)     # an operator's doing, and no incident
+        elif entry.epoch or not nodes.awaited:
+            self._nowhere(name, objections.lacking(group, ledger)
+                          or placement.judged(group, None, nodes, ledger).reasons)
+
+    def _nowhere(self, name: str, why: str) -> None:
+        self._put(name, replace(self._ledger.groups[name], why=f"{whys.NOWHERE}{why}", waits_for=()), why)
+
+    def _go(self, group: Group, found: choice.Choice) -> None:
+        entries, node = self._ledger.groups, found.node
+        leaving = [name for name in found.victims if entries[name].state != OFFLINE and entries[name].owner == node]
+        for name in found.victims:
+            if not self._load.leaves(name, node):
+                self._stop(name, whys.makes_room(group.name), None)
+        for name in found.partners:
+            given = self._given.get(name, NEW)
+            if given.state == OFFLINE:
+                # A start that was decided a moment ago is taken back: nobody has heard of it yet.
+                waiting = entries[name] if entries[name].state == OFFLINE else given
+                self._put(name, _reserving(waiting, node), f"together with {group.name}")
+            elif not objections.is_lost(entries[name], self._ledger):
+                self._stop(name, whys.follows(group.name), node)
+        entry = entries[group.name]
+        waits_for = (*objections.awaited(group, self._ledger), *leaving)
+        if waits_for:
+            entry = replace(_reserving(entry, node), waits_for=waits_for)
+        else:
+            boot_id = self._ledger.members[node].boot_id
+            entry = moves.start(entry, node, boot_id, whys.of_start(entry, node), group.holds)
+        self._put(group.name, entry, found.reason)
+
+    def _stop(self, name: str, why: str, target: Optional[str]) -> None:
+        self._put(name, moves.stop(self._ledger.groups[name], why, target), why)
+
+    def _put(self, name: str, entry: GroupEntry, reason: str) -> None:
+        self._load.put(name, entry)
+        self.decisions[name] = Decision(entry, reason)
+
+
+def _reserving(entry: GroupEntry, node: str) -> GroupEntry:
+    outdated = entry.why in ("", whys.REMOVED) or entry.why.startswith((whys.NOWHERE, whys.STOPS_BEFORE))
+    return replace(entry, target=node, why=whys.of_start(entry, node) if outdated else entry.why)

@@ -1,0 +1,40 @@
+"""`start: manual`: a group waits for an operator when it is new, and after all hosts were down."""
+from dataclasses import replace
+from typing import Dict, Mapping, Optional, Set
+
+from sundog.config.model import Cluster
+from sundog.core.ledger import whys
+from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, Ledger
+from sundog.core.member.membership import Membership
+
+
+class ColdStart:
+    """One leader's view: all hosts were down, unless it hears a boot that the ledger had at its election."""
+
+    def __init__(self) -> None:
+        self._boots: Optional[Mapping[str, str]] = None
+        self._epochs: Dict[str, int] = {}
+
+    def interrupted(self, cluster: Cluster, ledger: Ledger, peers: Membership) -> Set[str]:
+        """The manual groups that have been neither started nor switched off since all hosts were down."""
+        if self._boots is None:
+            self._boots = {node: member.boot_id for node, member in ledger.members.items()}
+            self._epochs = {name: ledger.groups[name].epoch for name, group in cluster.groups.items()
+                            if group.rules.start == "manual" and name in ledger.groups}
+        if self._epochs:
+            survivor = any(peer.beat is not None and peer.beat.boot_id == self._boots.get(node)
+                           for node, peer in peers.peers.items())
+            self._epochs = {name: epoch for name, epoch in self._epochs.items()
+                            if not survivor and name in ledger.groups
+                            and (ledger.groups[name].epoch, ledger.groups[name].wanted) == (epoch, ONLINE)}
+        return set(self._epochs)
+
+
+def held_back(cluster: Cluster, ledger: Ledger, interrupted: Set[str]) -> Ledger:
+    """The ledger in which manual groups that nobody has asked for are wanted offline."""
+    for name, group in cluster.groups.items():
+        if group.rules.start == "manual":
+            entry = ledger.groups.get(name, NEW)
+            if entry.state == OFFLINE and (name in interrupted or entry.why in ("", whys.REMOVED)):
+                ledger = ledger.with_group(name, replace(entry, wanted=OFFLINE, target=None, why=whys.BY_HAND))
+    return ledger

@@ -1,0 +1,66 @@
+"""What the stop of one group means for the groups that are `together` with it or `after` it. Pure.
+
+Only a stop that begins in this change of the ledger takes others along. A new rule alone stops nothing.
+"""
+from dataclasses import replace
+from typing import List, Mapping
+
+from sundog.config.model import Group
+from sundog.core.group import moves, objections
+from sundog.core.ledger import whys
+from sundog.core.ledger.ledger import NEW, ONLINE, STARTING, STOPPING, GroupEntry, Ledger
+from sundog.core.ledger.upkeep import suspended
+
+
+def taken_along(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
+    """The ledger in which partners move with a group, and dependents stop with one that is switched off."""
+    if ledger.groups is before.groups:
+        return ledger
+    todo = [name for name, group in groups.items() if (group.rules.together or group.rules.before)
+            and _begins_to_stop(before.groups.get(name, NEW), ledger.groups.get(name, NEW))]
+    while todo:
+        name = todo.pop()
+        rules, entry = groups[name].rules, ledger.groups[name]
+        for other in (*rules.together, *rules.before):
+            old = ledger.groups.get(other, NEW)
+            if old.state not in (STARTING, ONLINE) or suspended(ledger.upkeep, other) is not None:
+                continue
+            if other in rules.together and entry.target not in (None, old.owner):
+                why = entry.why if whys.by_operator(entry.why) else whys.follows(name)
+                new = moves.stop(old, why, entry.target, entry.gentle)
+            elif other in rules.before and (entry.wanted != ONLINE or entry.why.startswith(whys.STOPS_BEFORE)):
+                new = moves.stop(old, f"{whys.STOPS_BEFORE}{name}", None, entry.gentle)
+            elif other in rules.before and whys.leaves(entry.why) and old.owner == entry.owner:
+                new = moves.stop(old, entry.why, None, entry.gentle)
+            else:
+                continue
+            ledger = ledger.with_group(other, new)
+            todo.append(other)
+    return ledger
+
+
+def _begins_to_stop(old: GroupEntry, new: GroupEntry) -> bool:
+    return new.state == STOPPING and old.state in (STARTING, ONLINE)
+
+
+def in_order(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
+    """The ledger in which each stop waits for the stops of the groups that are `after` it."""
+    names = [name for name, entry in ledger.groups.items() if entry.state == STOPPING and name in groups
+             and (entry.waits_for or (groups[name].rules.before and before.groups.get(name, NEW).state == ONLINE))]
+    for name in sorted(names, key=lambda name: -groups[name].rules.depth):
+        entry = ledger.groups[name]
+        kept = [other for other in entry.waits_for if ledger.groups[other].state == ONLINE]
+        if kept and entry.gentle:
+            # Its owner has not begun to stop it, so the stop can be taken back.
+            new = replace(entry, state=ONLINE, wanted=ONLINE, target=None,
+                          why=whys.kept(f"{kept[0]} has to stop first, and is in use"))
+        else:
+            new = replace(entry, waits_for=() if entry.resets else tuple(_stopping(groups[name], ledger)))
+        if new != entry:
+            ledger = ledger.with_group(name, new)
+    return ledger
+
+
+def _stopping(group: Group, ledger: Ledger) -> List[str]:
+    return [name for name in group.rules.before if ledger.groups.get(name, NEW).state == STOPPING
+            and not objections.is_lost(ledger.groups[name], ledger)]

@@ -1,0 +1,100 @@
+"""What the parts of one node's machine share: configuration, ledger, vote, lease and the effects of a step."""
+from dataclasses import replace
+from typing import List, Optional
+
+from sundog.config.model import Cluster
+from sundog.core.group.agent import Agent
+from sundog.core.lead.fork import Fork
+from sundog.core.lead.leadership import Leadership
+from sundog.core.lead.links import Watch
+from sundog.core.ledger import events, incarnation
+from sundog.core.ledger.effects import Deactivate, Effect, Journal, Stored
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.member import join
+from sundog.core.member.following import Following
+from sundog.core.member.membership import Membership
+from sundog.core.member.open_requests import Asking
+from sundog.core.vote.voting import Voting
+
+
+class State:
+    """`cluster` is `configured` with the timing that is in force.
+
+    Both are replaced, as are `digest`, `timing`, `ledger`, `leadership` and `now`; the rest lasts for the run.
+    """
+
+    def __init__(self, cluster: Cluster, name: str, boot: events.Boot, stored: Stored) -> None:
+        self.name, self.boot = name, boot
+        self.configured = self.cluster = cluster
+        self.digest, self.timing = cluster.digest, cluster.timing
+        self.ledger: Ledger = stored.ledger
+        self.leadership: Optional[Leadership] = None
+        self.now = float("-inf")                        # of the last step
+        self.out: List[Effect] = []
+        self.links = Watch(name, cluster)
+        self.peers = Membership(cluster.nodes, cluster.timing.timeout_s)
+        self.peers.learned(self.ledger)
+        self.voting = Voting(cluster, name, boot, stored, self.peers, self.out)
+        self.fork = Fork(cluster, name)
+        self.agent = Agent(name, boot.boot_id, cluster,
+                           incarnation.is_first(boot.incarnation) or self.voting.roll.knows_all)
+        self.asking = Asking(name, f"{boot.incarnation}.{boot.boot_id}")
+        self.following = Following(stored.ledger.version, cluster.timing)
+        self._follow_timing()
+
+    @property
+    def leader(self) -> Optional[str]:
+        """Who leads, as far as this node knows."""
+        if self.voting.leading(self.now):
+            return self.name
+        return self.following.leader_now(self.now)
+
+    def say(self, code: str, severity: str, text: str, group: str = "", node: str = "") -> None:
+        self.out.append(Journal(code, severity, text, group, node or self.name))
+
+    def others(self) -> List[str]:
+        return [node for node in self.peers.peers if node != self.name]
+
+    def is_member(self, node: str, boot_id: str) -> bool:
+        """By what is chosen, and by what is on its way: a node that is being deposed gets no lease in between."""
+        return join.is_member(node, boot_id, self.ledger) \
+            and join.is_member(node, boot_id, self.voting.writer.own.ledger or self.ledger)
+
+    def learn(self, ledger: Ledger) -> None:
+        if ledger.version > self.ledger.version:
+            self.peers.learned(ledger)
+            self.ledger = ledger
+            self.agent.learned(ledger)
+            self.voting.roll.learned(ledger)
+            self.following.knows_of(ledger.version)
+            self.fork.learned(ledger)
+            self._follow_timing()
+
+    def _follow_timing(self) -> None:
+        if self.ledger.timing(self.configured) != self.timing:
+            self.configure(self.configured)
+
+    def configure(self, configured: Cluster) -> None:
+        """Another configuration or another timing is in force on this node."""
+        timing = self.ledger.timing(configured)
+        cluster = configured if timing == configured.timing else replace(configured, timing=timing)
+        self.configured, self.cluster, self.digest = configured, cluster, configured.digest
+        if timing != self.timing:
+            self.timing = timing
+            self.peers.retime(timing.timeout_s)
+            self.following.retime(self.now, timing)
+            self.voting.leader_seen_at = self.following.seen_at
+        self.peers.follow(cluster.nodes)
+        self.links.follow(cluster)
+        self.fork.configured(cluster)
+        self.voting.configure(configured, cluster)
+        self.agent.configured(cluster)
+        if self.leadership is not None:
+            self.leadership.dirty = True
+
+    def stop_refused(self, now: float, reason: str, remedy: str) -> None:
+        new, due = self.following.refused(now, reason)
+        stops = self.agent.stop_all(reason, self.following.doubtful) if due else []
+        if new or any(isinstance(one, Deactivate) for one in stops):
+            self.say("REFUSED", "error", f"the cluster does not admit {self.name} yet: {reason}; {remedy}")
+        self.out += stops

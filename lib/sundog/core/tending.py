@@ -1,0 +1,83 @@
+"""A node's own groups: they follow the ledger, failfast's deadline follows the lease, and methods get permits."""
+from typing import Optional
+
+from sundog.core.group import permits
+from sundog.core.group.deadline import Standing
+from sundog.core.ledger import events
+from sundog.core.member import join
+from sundog.core.state import State
+
+
+class Tending:
+    def __init__(self, state: State) -> None:
+        self._state, self.name, self.boot, self._out = state, state.name, state.boot, state.out
+        self._agent, self._following, self._voting = state.agent, state.following, state.voting
+        self._applicants = permits.Applicants(state.name, state.boot.boot_id, state.timing.timeout_s)
+        self._standing = Standing()
+        self.detached = False
+
+    def reconcile(self, now: float) -> None:
+        if self._following.doubtful and not join.is_member(self.name, self.boot.boot_id, self._state.ledger):
+            self._out += self._agent.depose("it was paused past its lease, and the cluster has gone on without it")
+        self.detached = self._is_detached()
+        until = None if self.detached else self._right_until(now)
+        lags = self._state.ledger.config_digest not in ("", self._state.digest)
+        may_start = until is not None and now < until
+        orders = self._agent.reconcile(self._state.ledger, may_start, lags)
+        if self._agent.tends:
+            orders += self._agent.tend(now, self._state.ledger, may_start)
+        self._out += self._standing.follow(now, self._agent, self._following.lease_until, self.detached)
+        self._out += orders
+
+    def _is_detached(self) -> bool:
+        """Rule 4: does every later leader know that what is active here needs no lease?"""
+        ledger, boot = self._state.ledger, self.boot
+        one = ledger.detached.get(self.name)
+        if one is None or (one.boot_id, one.incarnation) != (boot.boot_id, boot.incarnation):
+            return False
+        if ledger.alone and not self.detached:
+            return False                                # the other node may carry on from a ledger without it
+        ours = ledger.held(self.name, boot.boot_id)
+        return all(report.state == "stopped" or report.group in ours for report in self._agent.reports)
+
+    def answer_permits(self) -> None:
+        if not self._agent.known:
+            return                                      # it is about to say what runs here; a refusal is for good
+        until = self._right_until(self._state.now) if self._standing.at is not None else None
+        self._out += self._applicants.answers(self._state.now, self._state.ledger, until, self._agent.stopping)
+
+    def _right_until(self, now: float) -> Optional[float]:
+        """The lease by which groups may start here, if what is ours by the ledger is ours."""
+        return self._following.right_until(self._state.ledger.version) if self._voting.may_start(now) else None
+
+    # ---- events
+
+    def on_permit_asked(self, now: float, event: events.PermitAsked) -> None:
+        self._applicants.ask(now, event)
+
+    def on_adopted(self, now: float, event: events.Adopted) -> None:
+        self._agent.adopt(event.groups, self._state.ledger)
+        if event.groups:
+            found = ", ".join(f"{group} ({what})" for group, what in sorted(event.groups.items()))
+            self._state.say("ADOPTED", "notice", f"{self.name} adopts what runs: {found}")
+
+    def on_activated(self, now: float, event: events.Activated) -> None:
+        self._out += self._agent.activated(event)
+
+    def on_deactivated(self, now: float, event: events.Deactivated) -> None:
+        self._out += self._agent.deactivated(event)
+
+    def on_group_failed(self, now: float, event: events.GroupFailed) -> None:
+        self._out += self._agent.failed(now, event, self._state.ledger)
+
+    def on_resource_ill(self, now: float, event: events.ResourceIll) -> None:
+        self._out += self._agent.fell_ill(event)
+
+    def on_resource_well(self, now: float, event: events.ResourceWell) -> None:
+        self._out += self._agent.well(event)
+
+    def on_restarted(self, now: float, event: events.Restarted) -> None:
+        self._out += self._agent.restarted(now, event)
+
+    def on_identified(self, now: float, event: events.Identified) -> None:
+        self._out += self._agent.identified(event)

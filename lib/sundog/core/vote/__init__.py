@@ -1,0 +1,1 @@
+"""Who votes, who may lead, and what a majority has chosen."""

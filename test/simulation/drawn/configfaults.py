@@ -1,0 +1,94 @@
+"""Faults of operators who change the configuration in a storm, and of nodes that do not get it or have another one."""
+from dataclasses import replace
+from typing import TYPE_CHECKING, List
+
+from simulation.hardware.part import Kind, Part
+from simulation.layout import with_group
+
+if TYPE_CHECKING:
+    from simulation.hardware.machine import Machine
+
+_MOST_GROUPS = 4
+
+
+class ConfigFaults(Part):
+    """`Storm` has the rest."""
+
+    def config_kinds(self) -> List[Kind]:
+        return [("apply", 2, self.apply), ("other contents", 2, self.other_contents),
+                ("not fetched", 2, self.not_fetched), ("other timeout", 1, self.other_timeout)]
+
+    def apply(self) -> bool:
+        """One more group, up to a handful, or another order of nodes for one that is there."""
+        machine = self.machine()
+        if machine is None:
+            return False
+        cluster = self.world.cluster
+        name = f"g{len(cluster.groups)}" if len(cluster.groups) < _MOST_GROUPS else self._group()
+        order = tuple(self.random.sample(sorted(cluster.nodes), self.random.randint(2, len(cluster.nodes))))
+        if name in cluster.groups:
+            new = replace(cluster, groups={**cluster.groups, name: replace(cluster.groups[name], nodes=order)})
+        else:
+            new = with_group(cluster, name, order, self.random.random() < 0.8, "manual")
+        self.world.apply(new, machine.key)
+        return True
+
+    def other_contents(self) -> bool:
+        """Two groups go offline, exchange their pools and addresses, or one of them its name, and come back."""
+        names = sorted(self.world.cluster.groups)
+        if len(names) < 2 or self.machine() is None:
+            return False
+        one, other = self.random.sample(names, 2)
+        renamed = self.random.random() < 0.3
+        self._ask("offline", one, other)
+        self.later(self.random.uniform(0.5, 6.0), lambda: self._rename(one) if renamed else self._exchange(one, other))
+        self.later(self.random.uniform(6.0, 12.0), lambda: self._ask("online", one, other))
+        return True
+
+    def _ask(self, op: str, *groups: str) -> None:
+        for group in groups:
+            machine = self.machine()
+            if machine is not None:
+                self.world.ask(op, group, at=machine.key)
+
+    def _exchange(self, one: str, other: str) -> None:
+        cluster, machine = self.world.cluster, self.machine()
+        groups = cluster.groups
+        if machine is not None and one in groups and other in groups:
+            self.world.apply(replace(cluster, groups={
+                **groups, one: replace(groups[one], resources=groups[other].resources),
+                other: replace(groups[other], resources=groups[one].resources)}), machine.key)
+
+    def _rename(self, group: str) -> None:
+        """No name comes twice: the epochs of a group that is gone are forgotten."""
+        cluster, machine = self.world.cluster, self.machine()
+        if machine is not None and group in cluster.groups:
+            name = f"{group.partition('.')[0]}.{len(self.world.configurations)}"
+            self.world.apply(replace(cluster, groups={
+                name if old == group else old: replace(one, name=name) if old == group else one
+                for old, one in cluster.groups.items()}), machine.key)
+
+    def not_fetched(self) -> bool:
+        """A node does not get the configuration that the ledger names, for a while."""
+        def behind(machine: "Machine") -> None:
+            self.world.behind.add(machine.key)
+            self.later(self.a_while() * 4, lambda: self.world.behind.discard(machine.key))
+        return self._on_a_machine(behind)
+
+    def other_timeout(self) -> bool:
+        """An operator changes `timing.timeout` on one node, restarts its coordinator, and finds out later."""
+        def change(machine: "Machine") -> None:
+            machine.timeout_s = self.world.cluster.timing.timeout_s * self.random.choice((0.5, 1.5, 3.0))
+            self._restart(machine)
+            self.later(self.a_while() * 4, lambda: self.same_timeout(machine))
+        return self._on_a_machine(change)
+
+    def same_timeout(self, machine: "Machine") -> None:
+        if machine.timeout_s is not None:
+            machine.timeout_s = None
+            self._restart(machine)
+
+    def _restart(self, machine: "Machine") -> None:
+        self.world.note(machine.key, f"timing.timeout is {machine.timeout_s or 'as elsewhere'}")
+        machine.kill_daemon()
+        machine.later(self.random.uniform(0.2, 0.8), machine.start_daemon)

@@ -1,0 +1,118 @@
+"""An operator disables a coordinator in the middle of whatever else goes on, and enables it again later."""
+from typing import TYPE_CHECKING, Callable, List, Tuple
+
+from sundog.core.lead import parting, upkeep
+from sundog.core.ledger.effects import Deactivate
+from sundog.core.ledger.events import Preflight
+from sundog.core.ledger.ledger import OFFLINE
+from sundog.core.ledger.upkeep import Upkeep
+
+if TYPE_CHECKING:
+    from simulation.hardware.machine import Machine
+    from simulation.script import Draws
+    from simulation.world import World
+
+_PATIENCE_S = 5.0                       # as of daemon/loop.py for a leader's answers, and of farewell.py for the ledger
+_LOOK_S = 0.05
+_ANSWERS_WITHIN = 2                     # L, as of farewell.py
+
+
+class LeavingFaults:
+    world: "World"
+    random: "Draws"
+    later: Callable[[float, Callable[[], object]], None]
+    a_while: Callable[[], float]
+    _on_a_machine: Callable[[Callable[["Machine"], object]], bool]
+
+    def leaving_kinds(self) -> List[Tuple[str, int, Callable[[], bool]]]:
+        """Drawn only where a profile gives it a weight."""
+        return [("leave", 0, self.leave), ("maintenance", 0, self.maintenance)]
+
+    def maintenance(self) -> bool:
+        """An operator suspends the cluster or a group, or drains a node, for a while that may be over early."""
+        def ask(op: str, machine: "Machine") -> None:
+            self.world.ask(op, group, node, machine.key, names=said if op == upkeep.SUSPEND else ())
+
+        what, group, node = self.random.choice(("cluster", "group", "node", "node")), "", ""
+        if what == "group":
+            group = self.random.choice(sorted(self.world.cluster.groups))
+        elif what == "node":
+            node = self.random.choice(sorted(self.world.cluster.nodes))
+        said = upkeep.words(Upkeep("patching", "ann", 0, 0, self.random.random() < 0.3))
+        for_s = self.a_while() * 4
+        self.later(for_s, lambda: self._on_a_machine(lambda machine: ask(upkeep.RESUME, machine)))
+        return self._on_a_machine(lambda machine: ask(upkeep.SUSPEND, machine))
+
+    def leave(self) -> bool:
+        """As Daemon.leave_orderly: let all groups go, stop what is left, and end when the ledger has nothing here."""
+        def begin(machine: "Machine") -> None:
+            self._fit(machine, parting.LEAVING)
+            assert machine.smf is not None
+            for group in machine.smf.active:
+                self.world.ask("leave", group, at=machine.key)
+            self._go_on(machine, machine.run, self.world.now + _PATIENCE_S)
+        return self._on_a_machine(begin)
+
+    def _fit(self, machine: "Machine", why: str = "") -> None:
+        machine.unfit = dict.fromkeys((*self.world.cluster.groups, parting.MARK), why) if why else {}
+        machine.happen(Preflight(dict(machine.unfit)))
+
+    def _go_on(self, machine: "Machine", run: int, until: float) -> None:
+        if not self._is_same(machine, run) or machine.node is None or machine.smf is None:
+            self._fit(machine)                          # it has died over that, and begins again as any other
+            return
+        late, active = self.world.now >= until, any(map(machine.smf.is_active, self.world.cluster.groups))
+        if self.world.is_up(machine.key) and not active \
+                and (late or not machine.node.ledger.held(machine.name, machine.boot_id)):
+            self._retire(machine, run)
+            return
+        if late and self.world.is_up(machine.key):
+            for group in machine.smf.active:
+                machine.smf.deactivate(Deactivate(group, machine.smf.groups[group].epoch, "the coordinator is stopped"))
+        self.later(_LOOK_S, lambda: self._go_on(machine, run, until))
+
+    def _retire(self, machine: "Machine", run: int) -> None:
+        """As farewell.vote_on: until nobody needs its vote, or nobody leads."""
+        if not self._is_same(machine, run):
+            self._fit(machine)
+            return
+        serves = any(entry.state != OFFLINE and entry.owner != machine.name
+                     for entry in machine.node.ledger.groups.values())                      # type: ignore[union-attr]
+        if not serves:
+            self._end(machine)
+            return
+        ask = self.world.ask(parting.RETIRE, node=machine.name, at=machine.key)
+        self._hear(machine, run, ask, self.world.now + _ANSWERS_WITHIN * self.world.cluster.timing.timeout_s)
+
+    def _hear(self, machine: "Machine", run: int, ask: str, until: float) -> None:
+        answer = self.world.answers.get(ask)
+        if not self._is_same(machine, run):
+            self._fit(machine)
+        elif answer is not None and answer.ok and not answer.text:
+            self._end(machine)
+        elif answer is not None:
+            self.later(_LOOK_S, lambda: self._retire(machine, run))
+        elif self.world.now < until:
+            self.later(_LOOK_S, lambda: self._hear(machine, run, ask, until))
+        elif machine.node.leader is None:                                                   # type: ignore[union-attr]
+            self._end(machine)
+        else:
+            self._retire(machine, run)
+
+    def _is_same(self, machine: "Machine", run: int) -> bool:
+        return machine.run == run and machine.node is not None and machine.smf is not None
+
+    def _end(self, machine: "Machine") -> None:
+        assert machine.smf is not None
+        if any(map(machine.smf.is_active, self.world.cluster.groups)):
+            for group in machine.smf.active:            # given to it just then
+                self.world.ask("leave", group, at=machine.key)
+            self._go_on(machine, machine.run, self.world.now + _PATIENCE_S)
+            return
+        machine.deadline = None
+        machine.kill_daemon()
+        self.later(self.a_while(), lambda: self._enable(machine))
+
+    def _enable(self, machine: "Machine") -> None:
+        machine.start_daemon()
+        self._fit(machine)

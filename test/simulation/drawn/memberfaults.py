@@ -1,0 +1,92 @@
+"""Faults of operators who add nodes to the cluster, and take them out, in the middle of whatever else goes on."""
+from dataclasses import replace
+from typing import List
+
+from simulation.hardware.part import Kind, Part
+from sundog.config.model import Cluster, NodeSpec
+from sundog.core.lead import requests
+from sundog.core.vote import voters
+
+_FEWEST, _MOST = 2, 6                   # nodes
+_LOOK_S = 0.3
+_PATIENCE_S = 40.0
+
+
+class MemberFaults(Part):
+    """`Storm` has the rest."""
+
+    def member_kinds(self) -> List[Kind]:
+        """Drawn only where a profile gives them a weight."""
+        return [("node joins", 0, self.node_joins), ("node leaves", 0, self.node_leaves)]
+
+    def node_joins(self) -> bool:
+        """A new host, or one that was taken out and has its old files. Some are switched on before they are named."""
+        at, cluster = self.machine(), self.world.cluster
+        if at is None or len(cluster.nodes) >= _MOST:
+            return False
+        known = sorted(key for key in self.world.machines if key not in cluster.nodes)
+        name = self.random.choice((*known, f"n{len(self.world.machines) + 1}"))
+        spec = NodeSpec(name, (f"10.0.0.{name[1:]}",), votes=self.random.choice((0, 1, 1, 1)))
+        groups = {group: replace(one, nodes=(*one.nodes, name)) if self.random.random() < 0.7 else one
+                  for group, one in cluster.groups.items()}
+        self.world.apply(replace(cluster, nodes={**cluster.nodes, name: spec}, groups=groups), at.key)
+        applied = [*self.world.configurations.values()][-1]
+        if name not in self.world.machines:
+            self.world.add_machine(name, name, f"hostid-{name}").cluster = applied
+        if self.random.random() < 0.2:
+            self._switch_on(name, applied)
+        else:
+            self._await(name, applied, self.world.now + _PATIENCE_S)
+        return True
+
+    def _await(self, name: str, applied: Cluster, until: float) -> None:
+        if name in self.world.cluster.nodes:
+            self._switch_on(name, applied)
+        elif self.world.now < until:
+            self.later(_LOOK_S, lambda: self._await(name, applied, until))
+
+    def _switch_on(self, name: str, cluster: Cluster) -> None:
+        """With the file that the operator has copied there."""
+        machine = self.world.machines[name]
+        machine.kill_daemon()
+        machine.cluster, machine.left = cluster, ""
+        if machine.power:
+            machine.start_daemon()
+        machine.power_on()
+
+    def node_leaves(self) -> bool:
+        """As `sundog node remove`: without vote and groups first; impatient operators try at once, and are refused."""
+        at, cluster = self.machine(), self.world.cluster
+        name = self.random.choice(sorted(cluster.nodes))
+        if at is None or len(cluster.nodes) <= _FEWEST or not voters.wanted(emptied(cluster, name)):
+            return False
+        if self.random.random() < 0.8:
+            self.world.apply(emptied(cluster, name), at.key)
+        self._take_out(name, self.world.now + _PATIENCE_S)
+        return True
+
+    def _take_out(self, name: str, until: float) -> None:
+        """Until it is out. Others may have applied what names it for a group again."""
+        world, at = self.world, self.machine()
+        if name not in world.cluster.nodes or world.now > until or len(world.cluster.nodes) <= _FEWEST:
+            return
+        free = not requests.ties(name, world.invariants.latest)
+        if at is not None and not free:
+            world.ask(requests.VACATE, node=name, at=at.key)
+        if at is not None and at.name != name and (free or self.random.random() < 0.05):
+            out = emptied(world.cluster, name)
+            if not voters.wanted(out):
+                return
+            nodes = {node: spec for node, spec in out.nodes.items() if node != name}
+            fence = {node: levels for node, levels in out.fence.items() if node != name}
+            world.apply(replace(out, nodes=nodes, fence=fence), at.key)
+        self.later(_LOOK_S, lambda: self._take_out(name, until))
+
+
+def emptied(cluster: Cluster, name: str) -> Cluster:
+    """The node is there yet, without a vote, and no group runs on it: each has two others."""
+    others = tuple(node for node in cluster.nodes if node != name)
+    groups = {group: replace(one, nodes=tuple(node for node in one.nodes if node != name))
+              for group, one in cluster.groups.items()}
+    groups = {group: one if len(one.nodes) > 1 else replace(one, nodes=others) for group, one in groups.items()}
+    return replace(cluster, nodes={**cluster.nodes, name: replace(cluster.nodes[name], votes=0)}, groups=groups)

@@ -1,0 +1,45 @@
+"""Placement rules, judged from the ledger without the product's placement code.
+
+P1  no group starts beyond a node's capacity, beside one that it is apart from, away from its partners, or before the
+    groups that it is after
+"""
+from typing import List
+
+from sundog.config.model import Cluster
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, GroupEntry, Ledger
+
+
+def broken(cluster: Cluster, ledger: Ledger, name: str, node: str) -> str:
+    """The rule that the group would break on this node; "" if none."""
+    rules = cluster.groups[name].rules
+    if rules.independent:
+        return ""
+    hosts = {other: entry.owner for other, entry in ledger.groups.items() if entry.state != OFFLINE and other != name}
+    here = [name, *(other for other, host in hosts.items() if host == node)]
+    for unit, limit in cluster.nodes[node].capacity.items():
+        if unit in rules.uses and sum(cluster.groups[one].rules.uses.get(unit, 0) for one in here) > limit:
+            return f"capacity of {unit}"
+    partners = [hosts[other] for other in rules.together if other in hosts]
+    return "apart" if set(rules.apart) & set(here) else "together" if partners and node not in partners else ""
+
+
+def is_early(cluster: Cluster, ledger: Ledger, name: str) -> bool:
+    return any(ledger.groups.get(other, GroupEntry()).state != ONLINE for other in cluster.groups[name].rules.after)
+
+
+def wrong_starts(cluster: Cluster, before: Ledger, after: Ledger) -> List[str]:
+    """P1. A group that it is after may begin to stop in the same change."""
+    wrong = []
+    for name, entry in after.groups.items():
+        if entry.state == STARTING and name in cluster.groups and entry.owner is not None \
+                and entry.epoch != before.groups.get(name, GroupEntry()).epoch:
+            early = any(after.groups[other].state in (OFFLINE, STARTING) for other in cluster.groups[name].rules.after)
+            rule = "after" if early else broken(cluster, after, name, entry.owner)
+            wrong += [f"{name} starts on {entry.owner} against the rule: {rule}"] if rule else []
+    return wrong
+
+
+def open_nodes(cluster: Cluster, ledger: Ledger, name: str) -> List[str]:
+    """The group's nodes on which the rules let it run now."""
+    early = is_early(cluster, ledger, name)
+    return [node for node in cluster.groups[name].nodes if not early and not broken(cluster, ledger, name, node)]

@@ -1,0 +1,56 @@
+"""Operators stretch time-outs, apply another `timing.timeout`, and stop coordinators under suspended groups."""
+from dataclasses import replace
+from typing import TYPE_CHECKING, List
+
+from simulation.hardware.part import Kind, Part
+from sundog.config.model import Timing
+from sundog.core.lead import detaching, retiming, upkeep
+from sundog.core.ledger.timeouts import Stretch
+from sundog.core.ledger.upkeep import Upkeep
+
+if TYPE_CHECKING:
+    from simulation.hardware.machine import Machine
+
+
+def stretch(machine: "Machine", factor: float) -> str:
+    machine.world.note(machine.key, f"asks: stretch {factor:g}")
+    if factor == 1:
+        return machine.request(retiming.UNSTRETCH)
+    return machine.request(retiming.STRETCH, names=retiming.words(Stretch(factor, "backup", "ann", 0, 0)))
+
+
+def suspend(machine: "Machine") -> str:
+    return machine.request(upkeep.SUSPEND, names=upkeep.words(Upkeep("upgrade", "ann", 0)))
+
+
+def detach(machine: "Machine") -> str:
+    machine.world.note(machine.key, "asks: detach")
+    return machine.request(detaching.DETACH, "", machine.name, machine.boot_id, detaching.words(machine.incarnation))
+
+
+class TimingFaults(Part):
+    def timing_kinds(self) -> List[Kind]:
+        """Drawn only where a profile gives them a weight."""
+        return [("stretch", 0, self.stretch), ("apply timeout", 0, self.apply_timeout), ("detach", 0, self.detach)]
+
+    def stretch(self) -> bool:
+        """Its end comes at any moment, as by a wall clock that is set."""
+        factor = self.random.choice((1, 1, 1, 1.5, 3, 5))
+        return self._on_a_machine(lambda machine: stretch(machine, factor))
+
+    def apply_timeout(self) -> bool:
+        timing = Timing(self.world.first.timing.timeout_s * self.random.choice((1, 1, 1.5, 3)))
+        return not self.world.invariants.latest.alone and self._on_a_machine(
+            lambda machine: self.world.apply(replace(self.world.known_cluster(machine), timing=timing), machine.key))
+
+    def detach(self) -> bool:
+        """The coordinator ends whatever came of its request, and the suspension may end before it is back."""
+        def begin(machine: "Machine") -> None:
+            suspend(machine)
+            detach(machine)
+            machine.daemon_later(self.random.uniform(0.0, 0.5), end, machine, self.a_while() * 3)
+            self.later(self.a_while(), lambda: self._on_a_machine(lambda one: one.request(upkeep.RESUME)))
+
+        def end(machine: "Machine", for_s: float) -> None:
+            self.world.kill_daemon(machine.key, for_s)
+        return self._on_a_machine(begin)

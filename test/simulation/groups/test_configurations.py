@@ -1,0 +1,381 @@
+"""Nodes miss what a group's name means, who votes, or who is in the cluster: nothing has two owners."""
+from dataclasses import replace
+
+import pytest
+
+from simulation.layout import with_group
+from simulation.world import World
+from sundog.config.fields import PoolName
+from sundog.config.model import Cluster, DiskHolder, Group, PingArbiter, Resource
+from sundog.core.ledger.events import Preflight
+from sundog.core.vote import voters
+
+
+class Site(World):
+    def agreed(self, cluster: Cluster, at: str) -> None:
+        assert self.answered(self.apply(cluster, at)).ok
+        self.run(3)
+
+
+def with_pool(cluster: Cluster, group: str, *pools: str) -> Cluster:
+    """The group with an address and these pools."""
+    one = cluster.groups[group]
+    own = [resource for resource in one.resources if resource.type != "zpool"]
+    data = tuple(Resource(pool, "zpool", (), (PoolName(pool),)) for pool in pools)
+    return replace(cluster, groups={**cluster.groups, group: replace(one, resources=(*data, *own))})
+
+
+def offline(world: World, *groups: str) -> None:
+    for group in groups:
+        assert world.answered(world.ask("offline", group)).ok
+    world.run(until=lambda: not any(world.active_on(group) for group in groups)).run(1)
+
+
+@pytest.mark.parametrize("seed", [1, 2, 3])
+def test_a_pool_that_went_to_another_group_is_not_started_by_who_has_missed_that(seed: int) -> None:
+    world = Site(seed).nodes("n1", "n2", "n3").group("a", on="n1").group("b", on="n3")
+    world.settle().run(5).power_off("n1").run(until=lambda: world.online("a") == "n2", within_s=10).run(5)
+    offline(world, "a", "b")
+    world.agreed(with_pool(with_pool(world.cluster, "a"), "b", "a", "b"), "n2")
+    for group in "ba":
+        assert world.answered(world.ask("online", group)).ok
+    world.run(5)
+    world.behind = {"n1"}
+    world.boot("n1").run(until=lambda: world.joined("n1")).run(1)
+    world.ask("move", "a", "n1")
+    world.run(30)
+    assert (world.online("a"), world.online("b")) == ("n2", "n3")
+    world.behind = set()
+    world.kill_daemon("n1").run(10)
+    assert world.answered(world.ask("move", "a", "n1")).ok
+    world.run(until=lambda: world.online("a") == "n1", within_s=20)
+
+
+def test_a_leader_that_has_missed_a_renaming_starts_nothing_of_it() -> None:
+    world = Site(1).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5)
+    world.power_off("n2").run(until=lambda: world.online("web") not in (None, "n2"), within_s=10).run(5)
+    offline(world, "web")
+    web = world.cluster.groups["web"]
+    world.agreed(replace(world.cluster, groups={"shop": replace(web, name="shop", nodes=("n3", "n1"))}), "n3")
+    world.run(until=lambda: world.online("shop") == "n3", within_s=20)
+    world.behind = {"n2"}
+    world.boot("n2").run(10).lead_elsewhere("n1").lead_elsewhere("n3").run(20)
+    assert world.online("shop") == "n3" and not world.active_on("web")
+
+
+@pytest.mark.parametrize("back", [True, False])
+def test_what_a_leader_that_lags_has_started_becomes_what_the_configuration_says(back: bool) -> None:
+    """n2 misses that two groups have exchanged what they are made of, and leads when n1 is gone."""
+    world = Site(1).nodes("n1", "n2", "n3").group("a", on="n1").group("b", on="n1").settle().run(5)
+    offline(world, "a", "b")
+    world.behind = {"n2"}
+    groups = world.cluster.groups
+    world.agreed(replace(world.cluster, groups={
+        name: replace(groups[name], resources=groups[other].resources, nodes=("n1", "n3", "n2"))
+        for name, other in (("a", "b"), ("b", "a"))}), "n1")
+    for group in "ab":
+        assert world.answered(world.ask("online", group)).ok
+    world.run(until=lambda: world.online("a") == world.online("b") == "n1").run(5)
+    world.lead_elsewhere("n1").lead_elsewhere("n3").power_off("n1").run(1)
+    if back:
+        world.run(5)
+    world.behind = set()
+    world.run(until=lambda: world.online("a") is not None and world.online("b") is not None, within_s=30).run(10)
+    for group in "ab":
+        assert world.online(group) and world.entry(group).holds == world.cluster.groups[group].holds
+
+
+def test_a_leader_that_lags_starts_nothing_by_the_configuration_before() -> None:
+    """On itself: what runs there by that one would keep it from ever getting the one in force."""
+    world = Site(1).nodes("n1", "n2", "n3").group("a", on="n1").group("b", on="n1").settle().run(5)
+    assert world.leader() == "n1"
+    offline(world, "a", "b")
+    world.behind = {"n1"}
+    groups = world.cluster.groups
+    world.agreed(replace(world.cluster, groups={
+        "a": replace(groups["a"], resources=groups["b"].resources),
+        "b": replace(groups["b"], resources=groups["a"].resources)}), "n2")
+    for group in "ab":
+        assert world.answered(world.ask("online", group)).ok
+    world.run(5)
+    assert not world.active_on("a") and not world.active_on("b")
+    world.behind = set()
+    world.run(until=lambda: world.online("a") == world.online("b") == "n1", within_s=10)
+
+
+@pytest.mark.parametrize("renamed", [True, False])
+def test_a_pool_that_died_with_its_host_is_imported_by_force_whichever_group_has_it_now(renamed: bool) -> None:
+    world = World(1).nodes("n1", "n2", "n3").group("a", nodes=("n1",)).group("b", nodes=("n1",)).settle().run(5)
+    world.power_off("n1").run(until=lambda: world.entry("a").force and world.entry("b").force, within_s=10).run(1)
+    groups, others = world.cluster.groups, {"a": "c", "b": "d"} if renamed else {"a": "b", "b": "a"}
+    assert world.answered(world.apply(replace(world.cluster, groups={
+        other: replace(groups[name], name=other, nodes=("n2", "n3")) for name, other in others.items()}), "n2")).ok
+    world.run(until=lambda: all(world.online(name) == "n2" for name in others.values()), within_s=10)
+
+
+def dead_with(world: World, group: str) -> World:
+    """The host that alone may run the group loses its power."""
+    world.settle().run(5).power_off("n1").run(until=lambda: world.entry(group).force, within_s=10)
+    return world.run(1)
+
+
+def applied(world: World, **groups: Group) -> None:
+    assert world.answered(world.apply(replace(world.cluster, groups=groups), "n2")).ok
+    world.run(5)
+
+
+def test_a_pool_that_no_group_has_had_meanwhile_is_not_imported_by_force() -> None:
+    """An operator may have it open somewhere."""
+    world = World(1).nodes("n1", "n2", "n3").group("web", nodes=("n1",)).group("db", on="n2")
+    groups = dead_with(world, "web").cluster.groups
+    applied(world, db=groups["db"])
+    applied(world, db=groups["db"], web=replace(groups["web"], nodes=("n2", "n3")))
+    world.run(20)
+    assert world.online("web") is None and len(world.entry("web").failures) == 2
+    world.pools["web"].export()
+    assert world.answered(world.ask("clear", "web")).ok
+    world.run(until=lambda: world.online("web"), within_s=10)
+
+
+def test_a_pool_that_died_with_its_host_is_imported_by_a_group_that_was_never_started() -> None:
+    world = World(1).nodes("n1", "n2", "n3").group("a", nodes=("n1",)).group("db", on="n2").group("c", nodes=("n3",))
+    world.build().machines["n3"].unfit = {"c": "no device"}
+    for key in world.machines:
+        world.boot(key)
+    world.run(until=lambda: all(map(world.online, ("a", "db")))).run(10)
+    groups = world.cluster.groups
+    applied(world, a=groups["a"], db=groups["db"])
+    world.power_off("n1").run(until=lambda: world.entry("a").force, within_s=10).run(1)
+    applied(world, db=groups["db"], c=replace(groups["a"], name="c", nodes=("n2", "n3")))
+    world.run(until=lambda: world.online("c") == "n2", within_s=10)
+
+
+def by_hand(world: World, new: Cluster, *keys: str) -> None:
+    """An operator puts another file on these nodes and restarts their coordinators."""
+    world.configurations[new.digest] = new
+    for key in keys:
+        world.kill_daemon(key).machines[key].cluster = new
+        for group in new.groups.values():
+            world.smf(key).add(group)
+    world.run(10)
+
+
+def test_what_was_changed_by_hand_starts_when_it_is_applied() -> None:
+    """The right to import by force is for the pool that died with its host, and for no other."""
+    world = World(1).nodes("n1", "n2", "n3").group("a", nodes=("n1",)).group("b", on="n2")
+    dead_with(world, "a")
+    offline(world, "b")
+    a, b = world.cluster.groups["a"], world.cluster.groups["b"]
+    new = replace(world.cluster, source="by hand", groups={
+        "a": replace(a, resources=b.resources, nodes=b.nodes), "b": replace(b, resources=a.resources)})
+    by_hand(world, new, "n2", "n3")
+    assert not world.active_on("a")
+    assert world.answered(world.apply(new, "n2")).ok
+    assert world.answered(world.ask("online", "b")).ok
+    world.run(until=lambda: world.online("a") and world.online("b"), within_s=10)
+
+
+@pytest.mark.parametrize("exclusive", [True, False])
+def test_what_is_taken_to_be_here_does_not_keep_out_the_configuration_that_it_waits_for(exclusive: bool) -> None:
+    """n1 is given web before it has what web is now, and its daemon starts again just then."""
+    world = Site(1).nodes("n1", "n2", "n3").group("web", on="n1").settle().run(5).lead_elsewhere("n1")
+    offline(world, "web")
+    web = world.cluster.groups["web"]
+    kept = web.resources[exclusive:]
+    world.behind = {"n1"}
+    applied_at_once = world.apply(replace(world.cluster, groups={
+        "web": replace(web, resources=tuple(replace(one, needs=()) for one in kept))}), "n2")
+    assert world.answered(applied_at_once).ok and world.answered(world.ask("online", "web")).ok
+    world.run(until=lambda: world.entry("web").state == "starting").run(0.3)
+    world.kill_daemon("n1").run(0.2).behind = set()
+    world.run(until=lambda: world.online("web"), within_s=20)
+
+
+def test_a_leader_that_cannot_take_the_configuration_lets_another_lead() -> None:
+    world = Site(1).nodes("n1", "n2", "n3").group("web", nodes=("n2", "n3")).settle().run(5)
+    assert world.leader() == "n1"
+    offline(world, "web")
+    web = world.cluster.groups["web"]
+    world.behind = {"n1"}
+    new = replace(web, resources=tuple(replace(one, needs=()) for one in web.resources))
+    assert world.answered(world.apply(replace(world.cluster, groups={"web": new}), "n2")).ok
+    assert world.answered(world.ask("online", "web")).ok
+    world.run(until=lambda: world.online("web"), within_s=20)
+    assert world.leader() != "n1" and not world.resets
+
+
+def test_leaders_that_cannot_take_the_configuration_do_not_take_turns() -> None:
+    world = Site(1).nodes("n1", "n2", "n3", "n4", "n5").group("web", nodes=("n4", "n5")).group("db", on="n1").settle()
+    offline(world.run(5), "web")
+    world.behind = {"n1", "n2"}
+    groups = world.cluster.groups
+    new = replace(groups["web"], resources=tuple(replace(one, needs=()) for one in groups["web"].resources))
+    assert world.answered(world.apply(replace(world.cluster, groups={**groups, "web": new}), "n5")).ok
+    assert world.answered(world.ask("online", "web")).ok
+    world.run(until=lambda: world.online("web"), within_s=30)
+    assert not world.resets
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_a_node_that_hears_of_a_change_and_of_its_start_at_once_waits_for_the_configuration(seed: int) -> None:
+    world = World(seed).nodes("n1", "n2", "n3").group("web", nodes=("n1", "n2")).settle().run(5).lead_elsewhere("n1")
+    offline(world, "web")
+    web, leader = world.cluster.groups["web"], world.leader() or ""
+    new = replace(web, resources=tuple(replace(one, needs=()) for one in web.resources))
+    world.cut("n1")
+    began_at = world.now
+    assert world.answered(world.apply(replace(world.cluster, groups={"web": new}), leader)).ok
+    world.run(until=lambda: world.known_cluster(world.machines[leader]).groups["web"] == new)
+    world.ask("online", "web", at=leader)
+    world.run(max(0.0, began_at + 0.7 - world.now)).wire.heal()
+    world.run(until=lambda: world.online("web"), within_s=10)
+    assert world.smf(world.online("web") or "").groups["web"].resources == list(new.resources)
+
+
+@pytest.mark.parametrize("late_s", [0.3, 1.0])
+def test_a_host_that_was_off_during_a_change_starts_nothing_by_the_file_that_it_has(late_s: float) -> None:
+    world = Site(1).nodes("n1", "n2", "n3").group("web", nodes=("n1",)).group("db", on="n2").settle().run(5)
+    offline(world, "web")
+    world.power_off("n1").run(10)
+    groups = world.cluster.groups
+    new = replace(groups["web"], resources=tuple(replace(one, needs=()) for one in groups["web"].resources))
+    applied(world, db=groups["db"], web=new)
+    assert world.answered(world.ask("online", "web")).ok
+    world.run(3).behind = {"n1"}
+    world.boot("n1").run(until=lambda: world.joined("n1")).run(late_s).behind = set()
+    world.run(until=lambda: world.online("web") == "n1", within_s=20)
+    assert world.smf("n1").groups["web"].resources == list(new.resources)
+
+
+def test_a_host_whose_file_alone_was_changed_by_hand_starts_nothing_that_others_mean_otherwise() -> None:
+    world = Site(1).nodes("n1", "n2", "n3").group("a", nodes=("n1",)).group("b", on="n2").settle().run(5)
+    groups = world.cluster.groups
+    world.power_off("n1").run(5).behind = {"n1"}
+    world.machines["n1"].cluster = replace(world.cluster, source="by hand", groups={
+        "a": replace(groups["a"], resources=groups["b"].resources), "b": groups["b"]})
+    world.boot("n1").run(until=lambda: world.joined("n1")).run(5)
+    assert not world.active_on("a") and world.online("b") == "n2"
+
+
+def test_a_pool_that_goes_to_another_group_by_hand_waits_for_the_host_that_may_have_it_still() -> None:
+    """Which is frozen, and its device does not answer."""
+    world = World(1).nodes("n1", "n2", "n3").fence("n1").group("a", on="n1").group("b", nodes=("n2", "n3")).settle()
+    world.run(5).lead_elsewhere("n1").devices["n1"].failing = True
+    offline(world, "b")
+    world.freeze("n1").run(10)
+    a, b = world.cluster.groups["a"], world.cluster.groups["b"]
+    new = replace(world.cluster, source="by hand", groups={
+        "a": replace(a, resources=b.resources), "b": replace(b, resources=a.resources)})
+    by_hand(world, new, "n2", "n3")
+    assert world.answered(world.apply(new, "n2")).ok
+    assert world.answered(world.ask("online", "b")).ok
+    world.run(10)
+    assert not world.smf("n2").active and not world.smf("n3").active
+    assert world.entry("b").epoch == 1                  # it has not even been tried
+    world.devices["n1"].mend()
+    world.run(until=lambda: world.online("a") and world.online("b"), within_s=60)
+
+
+def test_a_leader_that_has_missed_that_a_group_is_gone_does_not_start_it() -> None:
+    """It was never started, so the ledger alone would not tell it from a new one."""
+    world = Site(1).nodes("n1", "n2", "n3").group("db", on="n2").group("c", nodes=("n1",)).build()
+    world.machines["n1"].unfit = {"c": "no device"}
+    for key in world.machines:
+        world.boot(key)
+    world.run(until=lambda: world.online("db") == "n2").run(10)
+    world.behind = {"n1"}
+    applied(world, db=world.cluster.groups["db"])
+    while world.leader() != "n1":
+        world.lead_elsewhere(world.leader() or "")
+    world.machines["n1"].unfit = {}
+    world.machines["n1"].happen(Preflight({}))
+    world.run(20)
+    assert not world.active_on("c")
+
+
+def test_a_node_starts_a_group_by_the_configuration_that_is_on_its_way_to_it() -> None:
+    """What differs is nothing that a group has to itself, so the ledger does not show it."""
+    world = Site(1).nodes("n1", "n2", "n3").group("web", on="n1").settle().run(5).lead_elsewhere("n1")
+    offline(world, "web")
+    web = world.cluster.groups["web"]
+    new = replace(web, resources=tuple(replace(one, needs=()) for one in web.resources))
+    world.behind = {"n1"}
+    assert world.answered(world.apply(replace(world.cluster, groups={"web": new}), "n2")).ok
+    assert world.answered(world.ask("online", "web")).ok
+    world.run(0.5).behind = set()
+    world.run(until=lambda: world.online("web") == "n1", within_s=10)
+    assert world.smf("n1").groups["web"].resources == list(new.resources)
+
+
+def test_a_new_group_goes_elsewhere_when_its_node_never_learns_what_it_is() -> None:
+    """Its daemon starts again meanwhile, and takes for here what the ledger has there."""
+    world = Site(1).nodes("n1", "n2", "n3").group("a", on="n3").settle().run(5).lead_elsewhere("n1")
+    world.behind = {"n1"}
+    world.agreed(with_group(world.cluster, "new", ("n1", "n2"), False, "auto"), "n2")
+    assert world.entry("new").owner == "n1"
+    world.kill_daemon("n1").run(until=lambda: world.online("new") == "n2", within_s=15)
+
+
+def test_a_configuration_that_is_applied_where_the_one_in_force_is_missing_is_refused() -> None:
+    """By what that node knows it would not change a group that runs."""
+    world = Site(1).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5).lead_elsewhere("n1")
+    before = world.cluster
+    world.behind = {"n1"}
+    world.agreed(with_group(before, "db", ("n2", "n3"), True, "manual"), "n2")
+    said = world.answered(world.apply(replace(before, source="another"), "n1"))
+    assert not said.ok and "has come into force" in said.text and world.online("db") == "n2"
+
+
+def test_a_configuration_that_changes_a_group_which_has_come_online_meanwhile_is_refused() -> None:
+    """Where it was applied the group was offline still."""
+    world = World(1).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5)
+    ask = world.apply(replace(world.cluster, groups={}), "n3")
+    said = world.answered(ask)
+    assert not said.ok and "group web: its resources change while it is not offline" in said.text
+
+
+def test_a_group_that_has_left_the_configuration_can_be_taken_offline() -> None:
+    world = World(1).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5)
+    ledger = world.invariants.latest
+    assert "web" in ledger.groups
+    world.machines[world.leader() or ""].node._state.cluster = replace(world.cluster, groups={})    # type: ignore[union-attr]
+    assert world.answered(world.ask("offline", "web")).ok
+
+
+@pytest.mark.parametrize("seed", range(1, 5))
+def test_a_disk_takes_the_arbiters_place_only_while_both_nodes_answer(seed: int) -> None:
+    """The one that misses it would count on the arbiter alone when it is back, the other on the disk alone."""
+    world = World(seed).nodes("n1", "n2").arbiter().group("web", on="n1").group("db", on="n2").settle().run(5)
+    world.power_off("n2").run(until=lambda: world.online("db") == "n1", within_s=10).run(10)
+    disk = DiskHolder("disk1", "/dev/rdsk/disk1")
+    assert world.answered(world.apply(replace(world.cluster, arbiter=None, holders={"disk1": disk}), "n1")).ok
+    world.run(10)
+    assert voters.ARBITER in world.voters() and world.pings is not None
+    world.pings.unreached = {"n1"}
+    world.cut("n1", "n2").boot("n2").run(60)
+    assert len(world.active_on("web")) == len(world.active_on("db")) == 1
+    world.pings.unreached = set()
+    world.heal().run(until=lambda: all(map(world.online, ("web", "db"))), within_s=120)
+
+
+@pytest.mark.parametrize("seed", range(1, 5))
+def test_nor_does_the_arbiter_take_a_disks_place_before(seed: int) -> None:
+    world = World(seed).nodes("n1", "n2").disk().group("web", on="n1").group("db", on="n2").settle().run(5)
+    world.power_off("n2").run(until=lambda: world.online("db") == "n1", within_s=10).run(10)
+    pings = PingArbiter(("10.0.0.254",))
+    assert world.answered(world.apply(replace(world.cluster, holders={}, arbiter=pings), "n1")).ok
+    world.run(10)
+    assert set(world.voters()) == {"n1", "n2", "disk1"} and not world.resets
+
+
+@pytest.mark.parametrize("seed", range(1, 5))
+def test_new_nodes_do_not_begin_a_cluster_of_their_own_beside_the_old_one(seed: int) -> None:
+    """They are a majority of the new file, and do not hear the node that has the ledger, which goes on alone."""
+    world = World(seed).nodes("n1", "n2", "n3").group("web", on="n1").build()
+    before = replace(world.cluster, nodes={"n1": world.cluster.nodes["n1"]}, source="the file before",
+                     groups={"web": replace(world.cluster.groups["web"], nodes=("n1",))})
+    world.configurations[before.digest] = world.machines["n1"].cluster = before
+    world.invariants.ballots.holders = frozenset(voters.wanted(before))
+    world.boot("n1").run(until=lambda: world.online("web") == "n1").run(5)
+    world.cut("n1", "n2", "n3").boot("n2").boot("n3").run(60)
+    assert world.online("web") == "n1" and not world.machines["n2"].node.ledger.version      # type: ignore[union-attr]

@@ -1,0 +1,69 @@
+"""The judge of what is done about ill resources must miss each rule that is taken out."""
+import pytest
+
+from simulation.groups import test_ill as ills
+from simulation.hardware.health import Health
+from simulation.invariants import Broken
+from simulation.world import World
+from sundog.core.group import agent, recovery
+from sundog.core.lead import relief
+from sundog.core.ledger.effects import Restart
+from sundog.core.ledger.events import MOVE, RESET, Preflight
+
+
+def judged(seed: int = 1) -> World:
+    world = ills.three(seed)
+    Health(world)
+    return world.run(25)
+
+
+def test_a_group_that_is_given_up_though_a_host_could_start_it_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(recovery, "last_resort", lambda *_: [])
+    world = judged()
+    world.failing |= {(host, "web", "start") for host in ("n2", "n3")}
+    ills.ill(world, MOVE, "n1")
+    with pytest.raises(Broken, match="^R1: web is offline"):
+        world.run(5).failing.clear()
+        world.run(30)
+
+
+def test_a_group_that_moves_on_and_on_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(relief, "_elsewhere", lambda draft, group, entry, *_: (
+        "n3" if entry.owner == "n2" else "n2", ""))
+    with pytest.raises(Broken, match="^R2: web moves for the 2. time"):
+        ills.ill(judged(), MOVE).run(30)
+
+
+def test_a_restart_beyond_the_budget_is_missed() -> None:
+    world = judged()
+    with pytest.raises(Broken, match="^R3: web.ip is restarted on n1 for the 3. time"):
+        for _ in range(3):
+            world.machines["n1"]._restart(Restart("web", 1, "ip", "it does not answer"))
+            world.run(1)
+
+
+def test_a_group_that_is_not_online_again_when_its_stop_was_held_up_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
+    world = judged()
+    world.held.add(("n1", "web"))
+    monkeypatch.setattr(agent.Agent, "deactivated", lambda *_: [])
+    world.ask("move", "web", "n2")
+    with pytest.raises(Broken, match="^R4: the stop of web on n1 was held up"):
+        world.run(30)
+
+
+def test_a_reset_that_helps_nobody_is_missed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(relief, "_elsewhere", lambda *_: ("n2", ""))
+    world = judged()
+    for host in ("n2", "n3"):
+        world.machines[host].unfit = {"web": "a device of the pool is not visible"}
+        world.machines[host].happen(Preflight(dict(world.machines[host].unfit)))
+    with pytest.raises(Broken, match="^R5: n1 is reset for web, and no other host can take web"):
+        ills.ill(world.run(5), RESET, "n1", "data").run(10)
+
+
+def test_what_nobody_restarts_is_missed_when_the_faults_are_over(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(agent.Agent, "tend", lambda *_: [])
+    world = ills.ill(ills.three(), until_restart=True).run(5)
+    world.smf("n2").fail("db")
+    wrong = world.run(5).invariants.online_once()
+    assert wrong[0] == "web.ip should run on n1, it is ill" and wrong[1].endswith("should run on n2, it is dead")

@@ -1,0 +1,94 @@
+"""A node whose coordinator is disabled stops all with the cluster's knowledge: nobody fences it for that."""
+from typing import Tuple
+
+import pytest
+
+from simulation.world import World
+from sundog.core.lead import parting
+from sundog.core.ledger.events import Preflight
+
+
+def leave(world: World, key: str) -> None:
+    """As the daemon does it: it takes nothing any more, lets its groups go, and ends when the ledger has none there."""
+    machine = world.machines[key]
+    machine.happen(Preflight(dict.fromkeys((*world.cluster.groups, parting.MARK), parting.LEAVING)))
+    world.run(0.05)
+    for group in world.smf(key).active:
+        assert world.answered(world.ask("leave", group, at=key)).ok
+    assert machine.node is not None
+    node, boot_id = machine.node, machine.boot_id
+    world.run(until=lambda: not node.ledger.held(key, boot_id), within_s=20)
+    assert not world.smf(key).active
+    end = world.now + 10
+    while world.answered(world.ask(parting.RETIRE, node=key, at=key)).text:
+        assert world.now < end
+        world.run(0.2)
+    world.kill_daemon(key, back_in_s=None)
+
+
+def come_back(world: World, key: str) -> None:
+    world.machines[key].start_daemon()
+    world.machines[key].happen(Preflight({}))
+
+
+@pytest.mark.parametrize("by", ["ipmi", "scsi"])
+def test_a_node_whose_group_no_other_takes_is_not_fenced_and_gets_it_back(by: str) -> None:
+    world = World(1).nodes("n1", "n2", "n3").fence(by=by).group("web", on="n1").group("db", nodes=("n3",)).settle()
+    leave(world.run(10).lead_elsewhere("n3"), "n3")
+    boot = world.machines["n3"].boot
+    assert (world.run(20).entry("db").state, world.entry("db").wanted) == ("offline", "online")
+    come_back(world, "n3")
+    world.run(until=lambda: world.online("db") == "n3", within_s=10)
+    assert world.machines["n3"].boot == boot
+
+
+def test_a_leader_that_lets_all_its_groups_go_is_not_fenced() -> None:
+    for seed in range(4):
+        world = World(seed).nodes("n1", "n2", "n3").fence()
+        for number in range(4):
+            world.group(f"g{number}", on="n1", pool=False)
+        world.settle().run(5)
+        world.store_s = 0.005
+        leave(world, "n1")
+        boot = world.machines["n1"].boot
+        world.run(6)
+        assert world.machines["n1"].boot == boot and all(world.online(group) for group in world.cluster.groups)
+
+
+@pytest.mark.parametrize("nodes, disks, elsewhere", [(("n1", "n2", "n3"), (), False), (("n1", "n2", "n3"), (), True),
+                                                     (("n1", "n2"), (), False), (("n1", "n2"), ("disk1",), True)])
+def test_when_one_after_the_other_leaves_the_last_serves_on_and_ends_in_order(
+        nodes: Tuple[str, ...], disks: Tuple[str, ...], elsewhere: bool) -> None:
+    """Also where the partition that would make a majority is dead. `elsewhere`: another leads than the last."""
+    world = World(3).nodes(*nodes)
+    for disk in disks:
+        world.disk(disk)
+    world.group("web", on="n1").settle().run(5)
+    if elsewhere:
+        world.lead_elsewhere("n1")
+    for disk in disks:
+        world.disk_fails(disk)
+    world.run(5)
+    for key in nodes[1:]:
+        leave(world, key)
+        assert world.run(5).online("web") == "n1"
+    assert set(world.voters()) == {"n1"}
+    leave(world, "n1")
+    assert not world.resets and world.codes["VOTES-PASSED-ON"]
+    world.heal()
+    for key in nodes:
+        come_back(world.run(5), key)
+    world.run(until=lambda: world.online("web") is not None and world.voters_are_whole(), within_s=20)
+
+
+def test_who_is_told_to_end_with_the_others_passes_no_vote_on() -> None:
+    """So any majority can begin the next day."""
+    world = World(5).nodes("n1", "n2", "n3").group("web", on="n1").settle().run(5)
+    world.slowness = 15.0
+    for key in ("n2", "n3", "n1"):
+        world.machines[key].happen(Preflight(dict.fromkeys(("web", parting.MARK), parting.LEAVING)))
+    world.run(0.5).ask("leave", "web", at="n1")
+    asked = world.ask(parting.RETIRE, node="n3", at="n3")
+    assert "n1 would have no majority" in world.answered(asked).text
+    world.run(until=lambda: world.entry("web").state == "offline")
+    assert not world.answered(world.ask(parting.RETIRE, node="n3", at="n3")).text and world.voters_are_whole()

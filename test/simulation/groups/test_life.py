@@ -1,0 +1,308 @@
+"""The life of a group: a start that is taken back, failures one after the other, what an operator asks twice."""
+import pytest
+
+from simulation.hardware.machine import Machine
+from simulation.hardware.wire import Quality
+from simulation.layout import with_group
+from simulation.scenarios import backup, three
+from simulation.tap import tapped
+from simulation.world import World
+from sundog.core.ledger import effects
+from sundog.core.ledger.frames import Body, Told
+
+
+def test_a_start_that_its_owner_never_heard_of_can_be_taken_back() -> None:
+    """n3 stops web; it is assigned to n3 again at once, and taken offline before n3 has heard of that."""
+    world = three().group("web", on="n3").settle().run(5).lead_elsewhere("n3")
+    leader = world.leader() or ""
+    world.slowness = 3.0
+    world.ask("offline", "web", at=leader)
+    world.run(until=lambda: world.entry("web").state == "stopping")
+    world.ask("online", "web", "n3", at=leader)
+    world.run(until=lambda: not world.active_on("web"))
+    world.cut(leader, "n3", one_way=True).run(until=lambda: world.entry("web").state == "starting")
+    world.ask("offline", "web", at=leader)
+    world.run(0.1).heal().run(until=lambda: world.entry("web").state == "offline")
+
+
+def test_a_group_adopted_without_a_vote_file_that_fails_at_once_can_be_taken_offline() -> None:
+    world = three().group("web", on="n3").settle().run(5).lead_elsewhere("n3")
+    machine = world.machines["n3"]
+    machine.kill_daemon()
+    machine.lose_vote_file()
+    world.ask("offline", "web", at="n1")
+    world.run(0.3).cut("n3")
+    world.slowness = 10.0
+    machine.start_daemon()
+    world.smf("n3").fail("web")
+    world.run(0.2).heal().run(until=lambda: world.entry("web").state == "offline" and not world.active_on("web"))
+
+
+@pytest.mark.parametrize("file", ["kept", "lost", "older"])
+@pytest.mark.parametrize("policy, cut", [("fence", False), ("fence", True), ("block", False)])
+def test_what_a_failed_start_has_left_is_swept_by_the_next_run_of_the_daemon(
+        policy: str, cut: bool, file: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The run that ordered the stop dies while it sweeps: SMF shows all of it disabled, and the pool is imported.
+
+    Where the next run is `cut` off it disarms nothing: the host ends by its predecessor's deadline.
+    """
+    monkeypatch.setattr("simulation.hardware.smf._LEFT", 1.0)
+    world = three().group("web", on="n3").recovery(on_stop_failed=policy).settle().run(5).lead_elsewhere("n3")
+    world.ask("move", "web", "n2")
+    world.run(until=lambda: world.online("web") == "n2").run(2)
+    older = world.machines["n3"].stored
+    world.failing.update({("n3", "web", "start")})
+    world.slowness = 10.0
+    world.ask("move", "web", "n3")
+    world.run(until=lambda: bool(world.smf("n3").groups["web"].sweeping))
+    world.failing.clear()
+    world.kill_daemon("n3")
+    if file == "lost":
+        world.machines["n3"].lose_vote_file()
+    elif file == "older":
+        world.machines["n3"].put_back(older)
+    if cut:
+        world.cut("n3")
+    world.run(until=lambda: world.online("web") not in (None, "n3"))
+    assert [one.key for one in world.active_on("web")] == [world.online("web")]
+
+
+@pytest.mark.parametrize("lost_once", [False, True])
+def test_a_host_that_has_stopped_all_by_order_is_not_reset_when_its_daemon_is_started_again_alone(
+        lost_once: bool) -> None:
+    world = three().group("web", on="n3").settle().run(5).lead_elsewhere("n3")
+    if lost_once:
+        machine = world.machines["n3"]
+        machine.kill_daemon()
+        machine.lose_vote_file()
+        machine.start_daemon()
+        world.run(20)
+    world.ask("offline", "web", at=world.leader() or "")
+    node = world.machines["n3"].node
+    world.run(until=lambda: node is not None and node.ledger.groups["web"].state == "stopping")
+    world.cut("n3").kill_daemon("n3", back_in_s=0.3).run(20)
+    assert not world.active_on("web") and not world.resets
+
+
+def fails_on_n3(world: World) -> None:
+    world.smf("n3").fail("web")
+    world.run(until=lambda: world.online("web") not in (None, "n3"))
+
+
+@pytest.mark.parametrize("cleared", [False, True])
+def test_a_second_failure_on_a_node_counts_from_when_it_happened(cleared: bool) -> None:
+    """The first is forgotten, by time or by an operator: it does not make the second one older."""
+    world = three().recovery(window_s=30.0).group("web", on="n3").settle().run(5).lead_elsewhere("n3")
+    fails_on_n3(world)
+    world.run(24 if cleared else 40)
+    if cleared:
+        world.answered(world.ask("clear", "web"))
+    assert not world.entry("web").failures
+    world.ask("move", "web", "n3")
+    world.run(until=lambda: world.online("web") == "n3").run(2)
+    fails_on_n3(world)
+    world.run(6)
+    assert world.entry("web").failures and world.online("web") != "n3"
+
+
+def test_a_new_group_does_not_wait_for_a_node_that_cannot_get_the_configuration(
+        monkeypatch: pytest.MonkeyPatch) -> None:
+    world = three().group("web", on="n1").settle().run(5).lead_elsewhere("n3")
+    fetched = world._fetched
+    monkeypatch.setattr(world, "_fetched", lambda machine, order: machine.key == "n3" or fetched(machine, order))
+    world.answered(world.apply(with_group(world.cluster, "new", ("n3", "n1", "n2"), True, "manual"), "n1"))
+    world.run(until=lambda: world.online("new") == "n1").run(5)
+    assert world.online("new") == "n1" and not world.entry("new").failures
+
+
+def test_a_move_whose_answer_died_with_the_leader_is_not_carried_out_twice() -> None:
+    world = three().group("web", on="n2", nodes=("n2", "n3", "n1")).settle().run(5)
+    assert world.leader() == "n1"
+    with tapped(world, lambda sender, to, body: type(body) is Told, lost=True):
+        asked = world.ask("move", "web", at="n3")
+        world.run(until=lambda: world.online("web") == "n3")
+    world.power_off("n1").run(until=lambda: asked in world.answers).run(6)
+    assert world.answers[asked].ok and world.online("web") == "n3" and world.entry("web").epoch == 2
+
+
+def test_nor_does_it_undo_what_was_asked_after_it() -> None:
+    world = three().group("web", on="n2").settle().run(5)
+    assert world.leader() == "n1"
+    with tapped(world, lambda sender, to, body: type(body) is Told and to == "n3", lost=True):
+        world.ask("offline", "web", at="n3")
+        world.run(until=lambda: world.entry("web").state == "offline")
+        assert world.answered(world.ask("online", "web", at="n2")).ok
+        world.run(until=lambda: world.online("web") is not None).run(1)
+    world.power_off("n1").run(until=lambda: world.leader() is not None).run(5)
+    assert world.entry("web").wanted == "online" and world.online("web")
+
+
+@pytest.mark.usefixtures("first_release")
+def test_a_daemon_started_again_gets_no_lease_by_a_ledger_that_is_about_to_take_its_group() -> None:
+    """It has said that web has failed and stopped, and has died: its next run does not know, and would start it."""
+    world = three().group("web", on="n3", nodes=("n3", "n2")).settle().run(5)
+    assert world.leader() == "n1"
+    one, two, three_ = (world.machines[node] for node in ("n1", "n2", "n3"))
+
+    def proposed() -> bool:
+        own = one.node.voting.writer.own.ledger if one.node else None
+        return own is not None and own.groups["web"].owner == "n2"
+    world.cut("n3", "n1", one_way=True).smf("n3").fail("web")
+    world.run(until=lambda: "web" not in world.smf("n3").active)
+    two.stall()
+    world.wire.heal()
+    world.run(until=proposed)
+    three_.kill_daemon()
+    three_.later(0.3, three_.start_daemon)
+    world.slowness = 3.0
+    world.run(0.3)
+    two.later(0.08, two.resume)
+    world.run(until=lambda: world.online("web") == "n2")
+
+
+def test_a_fence_that_was_held_up_by_a_hanging_root_disk_resets_no_later_boot(monkeypatch: pytest.MonkeyPatch) -> None:
+    world = three().group("web", on="n3", nodes=("n3", "n2")).recovery(fencing="required").fence("n3").settle().run(5)
+    assert world.leader() == "n1"
+    machine = world.machines["n1"]
+    store = machine._carry[effects.Store]
+
+    def hangs(effect: effects.Effect) -> None:
+        store(effect)
+        if any(type(one) is effects.Fence for one in machine._effects):
+            machine.stall()
+    monkeypatch.setitem(machine._carry, effects.Store, hangs)
+    world.freeze("n3").run(until=lambda: machine.stalled)
+    world.power_off("n3").run(1).boot("n3").run(until=lambda: world.joined("n3") and world.online("web") is not None)
+    boot = world.machines["n3"].boot_id
+    machine.resume()
+    world.run(5)
+    assert world.machines["n3"].boot_id == boot
+
+
+@pytest.mark.usefixtures("first_release")
+def test_a_leader_whose_clock_is_slow_grants_nothing_once_another_can_lead() -> None:
+    """n3's clock is 5 % slow, others are 5 % fast. n2 has told n1 that web has stopped there; its next run hears n3."""
+    world = World(seed=1, timeout_s=60.0, drift=0.0).nodes("n1", "n2", "n3", "n4", "n5")
+    world.group("web", on="n2", nodes=("n2", "n1")).settle(within_s=300).run(10)
+    world.power_off("n1").power_off("n2").run(until=lambda: world.leader() == "n3", within_s=200).run(100)
+    world.boot("n2").run(until=lambda: world.online("web") == "n2", within_s=900)
+    world.boot("n1").run(until=lambda: world.joined("n1"), within_s=900)
+    world.run(100)
+    for key, machine in world.machines.items():
+        rate = 0.95 if key == "n3" else 1.05
+        machine.clock.offset, machine.clock.rate = machine.clock.offset + (1 - rate) * world.now, rate
+    world.run(100)
+    one, two, slow = (world.machines[key] for key in ("n1", "n2", "n3"))
+    assert world.leader() == "n3" and slow.node
+    world.run(until=lambda probed_at=slow.node.leads_until: slow.node.leads_until > probed_at)  # type: ignore[misc]
+    world.cut("n3").run(5).smf("n2").fail("web")
+    world.run(until=lambda: one.leads, within_s=40)
+    world.run(until=lambda: any(block.ledger is not None and block.ledger.groups["web"].state == "offline"
+                                for block in two.stored.blocks.values()))
+    two.kill_daemon()
+    world.wire.heal()
+    world.cut("n2", "n1", "n4", "n5").cut("n3", "n1", "n4", "n5")
+    two.later(0.3, two.start_daemon)
+    world.run(100)
+
+
+@pytest.mark.usefixtures("first_release")
+def test_what_is_only_taken_to_be_here_shows_no_pulse_on_the_disks() -> None:
+    """web has failed and stopped on n3, which is cut off; its daemon's next run does not know that it has stopped."""
+    world = three().disk("d1").disk("d2").group("web", on="n3").settle().run(5).lead_elsewhere("n3")
+    world.cut("n3").smf("n3").fail("web")
+    node = world.machines["n3"].node
+    world.run(until=lambda: node is not None and not node._agent.active)
+    world.kill_daemon("n3", back_in_s=0.3).run(until=lambda: world.online("web") not in (None, "n3"))
+
+
+def test_a_request_of_a_host_put_back_is_not_taken_for_one_that_it_made_before() -> None:
+    """Its starts are counted again from where they were, and so are its requests."""
+    world = three().group("web", on="n3").settle().run(5).lead_elsewhere("n3")
+    put_back = backup(world, "n3")
+    for _ in range(2):
+        world.power_off("n3").boot("n3").run(until=lambda: world.joined("n3")).run(3)
+        if world.online("web") != "n3":
+            assert world.answered(world.ask("online", "web", "n3", at="n1")).ok
+        world.run(until=lambda: world.online("web") == "n3").run(2)
+        world.smf("n3").operator_disables("web")
+        world.run(until=lambda: world.entry("web").state == "offline").power_off("n3").run(1)
+        put_back()
+
+
+def test_a_group_leaves_a_node_that_is_heard_and_does_not_hear() -> None:
+    """A link that works one way only: the node beats on, and knows nothing of what it is to start."""
+    world = three().group("web", on="n2", nodes=("n2", "n3", "n1")).settle().run(5).lead_elsewhere("n3")
+    leader = world.leader() or ""
+    world.cut(leader, "n3", one_way=True).ask("move", "web", "n3", at=leader)
+    world.run(until=lambda: world.entry("web").owner == "n3")
+    world.run(until=lambda: world.online("web") not in (None, "n3"), within_s=30).run(10)
+    assert not world.joined("n3") and world.codes["JOINED"] == 3
+    world.heal().run(until=lambda: world.joined("n3"))
+
+
+def test_one_that_hears_again_in_the_last_moment_has_no_lease_while_it_is_being_deposed() -> None:
+    """The leader's word comes through just before it gives web to another, and n3's answer does not."""
+    world = three().group("web", on="n2", nodes=("n2", "n3", "n1")).settle().run(5).lead_elsewhere("n3")
+    leader = world.leader() or ""
+    world.cut(leader, "n3", one_way=True).ask("move", "web", "n3", at=leader)
+    world.run(until=lambda: world.entry("web").owner == "n3")
+    one, boot_id = world.machines[leader], world.machines["n3"].boot_id
+    assert one.node is not None
+    due = one.node._peers.deaf_at("n3", boot_id) + world.cluster.timing.timeout_s
+    world.run(until=lambda: one.clock.read() > due - 0.3)
+    world.wire.heal()
+    world.slowness = 0.1
+
+    def knows(sender: Machine, to: str, body: Body) -> bool:
+        return sender.key == "n3" and sender.node is not None and sender.node.ledger.groups["web"].owner == "n3"
+    with tapped(world, knows, lost=True):
+        world.run(until=lambda: world.online("web") not in (None, "n3"))
+
+
+def test_a_lease_for_a_heartbeat_that_was_not_taken_in_is_waited_for_too() -> None:
+    """n3's daemon has been away, and what it says first answers to nobody: it is granted, and tells nothing."""
+    world = three().group("web", on="n3", nodes=("n3", "n2")).settle().run(5)
+    assert world.leader() == "n1"
+    world.answered(world.ask("offline", "web", at="n1"))
+    world.run(until=lambda: world.entry("web").state == "offline").run(2)
+    machine = world.machines["n3"]
+    machine.kill_daemon()
+    for link in world.wire.qualities:
+        for node in ("n1", "n2"):
+            world.wire.ways[link, node, "n3"] = Quality(1.0)
+    world.run(1.7)
+    machine.start_daemon()
+    world.run(0.95)
+    assert world.leader() == "n1" and world.joined("n3")
+    world.ask("online", "web", at="n1")
+    world.run(0.02).cut("n3", "n1", one_way=True).run(10)
+
+
+def cut_off_one_way(world: World) -> str:
+    """n3 hears nobody, and does not know that it is to start web; all hear it. Returns who leads."""
+    world.settle().run(5).lead_elsewhere("n3")
+    leader = world.leader() or ""
+    world.answered(world.ask("offline", "web", at=leader))
+    world.run(until=lambda: world.entry("web").state == "offline").run(2)
+    world.ask("online", "web", at=leader)
+    for node in world.machines:
+        if node != "n3":
+            world.cut(node, "n3", one_way=True)
+    world.run(until=lambda: world.entry("web").state == "starting").run(0.05)
+    return leader
+
+
+def test_nor_does_it_keep_the_group_when_another_leads() -> None:
+    """Of that one it has never heard."""
+    world = World(seed=1, drift=0.0).nodes("n1", "n2", "n3", "n4", "n5").group("web", on="n3", nodes=("n3", "n2", "n4"))
+    world.power_off(cut_off_one_way(world)).run(until=lambda: world.online("web") not in (None, "n3"), within_s=40)
+
+
+def test_a_device_that_says_off_of_a_node_that_only_does_not_hear_is_not_believed() -> None:
+    world = three().group("web", on="n3", nodes=("n3", "n2", "n1")).recovery(fencing="required").fence("n3").build()
+    world.devices["n3"].astray = True                   # it is another host's
+    cut_off_one_way(world)
+    world.run(20)
+    assert world.entry("web").owner == "n3" and not world.joined("n3") and world.devices["n3"].orders
+    world.heal().run(until=lambda: world.joined("n3"))

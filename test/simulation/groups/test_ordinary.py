@@ -1,0 +1,123 @@
+"""What happens to clusters in ordinary years: nobody is reset, and groups are where an operator looks for them."""
+from dataclasses import replace
+
+import pytest
+
+from simulation.world import World
+
+
+def three(failback: str = "manual") -> World:
+    world = World(1).nodes("n1", "n2", "n3")
+    return world.group("web", on="n1", failback=failback).group("db", on="n2", failback=failback)
+
+
+@pytest.mark.parametrize("who", ["leader", "follower"])
+@pytest.mark.parametrize("back_in_s", [0.7, 0.8, 0.9])
+def test_a_daemon_of_two_nodes_and_a_ping_arbiter_is_started_again_and_nobody_is_reset(
+        who: str, back_in_s: float) -> None:
+    """`svcadm restart coordinator` for a new version of the software."""
+    for seed in range(8):
+        world = World(seed).nodes("n1", "n2").arbiter().group("web", on="n1").group("db", on="n2").settle().run(10)
+        leader = world.leader() or ""
+        one = leader if who == "leader" else "n2" if leader == "n1" else "n1"
+        assert not world.kill_daemon(one, back_in_s=back_in_s).run(6).resets
+
+
+@pytest.mark.parametrize("site", ["three", "disk"])
+def test_nor_are_they_when_all_daemons_are_started_again_at_once(site: str) -> None:
+    for seed in range(5):
+        world = World(seed).nodes("n1", "n2")
+        world = (world.disk() if site == "disk" else world.nodes("n3")).group("web", on="n1").group("db", on="n2")
+        world.settle().run(10)
+        for node in world.machines:
+            world.kill_daemon(node, back_in_s=0.8)
+        assert not world.run(10).resets
+
+
+def test_nor_are_they_when_the_last_leader_needs_a_disk_to_lead_again() -> None:
+    """It has the votes of two nodes at once, and has not read a disk yet."""
+    for seed in range(8):
+        world = World(seed).nodes("n1", "n2", "n3").disk("disk1").disk("disk2").group("web", on="n1").settle().run(10)
+        leader = world.leader() or ""
+        off = min(world.machines.keys() - {leader})
+        assert world.power_off(off).run(10).kill_daemon(leader, back_in_s=0.7).run(1.0).leader() == leader
+
+
+def test_nor_are_they_when_all_networks_are_gone_for_little_more_than_half_of_the_timeout() -> None:
+    """A switch starts again: everybody has stood for leader meanwhile, and one of them has to get through at once."""
+    for seed in range(60, 100):
+        world = World(seed).nodes("n1", "n2", "n3").group("web", on="n1").group("db", on="n2").settle().run(5)
+        for node in world.machines:
+            world.cut(node)
+        assert not world.run(1.1).heal().run(4).resets
+
+
+def test_an_owner_outlives_the_leader_where_slow_disks_decide_and_anybody_may_stand() -> None:
+    for seed in range(8):
+        world = World(seed).nodes("n1").nodes("n2", "n3", "n4", votes=0).disk("disk1").disk("disk2")
+        world.group("web", on="n2").group("db", on="n3").settle().run(5)
+        for partition in world.partitions.values():
+            partition.slowest_s = 0.05
+        leader = world.leader()
+        if leader not in (None, "n2", "n3"):
+            assert not world.run(0.013 * seed).power_off(leader).run(4).resets
+
+
+def test_an_owner_outlives_the_leader_when_two_stand_in_the_same_instant() -> None:
+    """One has most votes; then the other, whose ballot is higher, takes two of them back and gives way to the first."""
+    for seed in range(14, 32):
+        world = World(seed, drift=0.0).nodes("n1", "n2", "n3", "n4", "n5").group("web", on="n4").settle().run(5)
+        world.lead_elsewhere("n4").power_off(world.leader() or "")
+        stands_in_s = iter((1.0, 1.0003, 1.5, 1.5))
+        for machine in world.machines.values():
+            if machine.node is not None:
+                voting = machine.node.voting
+                voting._turn.comes_at = machine.clock.read() + next(stands_in_s) - voting.roll.stagger_s
+        assert not world.run(4).resets
+
+
+def test_a_leader_whose_daemon_starts_again_does_not_wait_for_one_before_it_that_disks_still_show() -> None:
+    """Disks that take 0.1 s, and a node that is off: it needs a disk's vote."""
+    for seed in range(8):
+        world = World(seed).nodes("n1", "n2", "n3").disk("disk1").disk("disk2").group("web", on="n3").settle().run(5)
+        first = world.lead_elsewhere("n3").leader() or ""
+        leader = world.power_off(first).run(10).leader() or ""
+        if leader != "n3":
+            assert world.kill_daemon(leader, back_in_s=0.7).run(1.1).leader() == leader
+
+
+@pytest.mark.parametrize("nodes", [3, 5])
+def test_an_owner_outlives_the_leader_where_an_ensemble_votes_alone(nodes: int) -> None:
+    for seed in range(16):
+        world = World(seed).nodes(*(f"n{number}" for number in range(1, nodes + 1))).ensemble()
+        leader = world.group("web", on="n2").settle().run(5).run(0.013 * seed).leader()
+        if leader not in (None, "n2"):
+            assert not world.power_off(leader).run(6).resets
+
+
+def test_a_group_that_was_taken_out_of_the_configuration_comes_online_when_it_is_added_again() -> None:
+    world = three().settle().run(5)
+    world.answered(world.ask("offline", "db"))
+    world.run(5)
+    groups = world.cluster.groups
+    world.answered(world.apply(replace(world.cluster, groups={"web": groups["web"]}), "n1"))
+    world.run(10).answered(world.apply(replace(world.cluster, groups=groups), "n1"))
+    world.run(until=lambda: world.online("db") == "n2")
+
+
+def test_a_group_leaves_a_node_that_is_taken_out_only_when_asked() -> None:
+    world = three().settle().run(5)
+    groups = dict(world.cluster.groups)
+    groups["web"] = replace(groups["web"], nodes=("n2", "n3"))
+    world.answered(world.apply(replace(world.cluster, groups=groups), "n1"))
+    assert world.run(10).online("web") == "n1"
+    world.ask("vacate", node="n1")
+    world.run(until=lambda: world.online("web") == "n2")
+
+
+def test_a_group_does_not_go_home_each_time_to_a_node_that_dies_again_and_again() -> None:
+    world, home = three(failback="automatic").settle().run(10), 0
+    for _ in range(8):
+        world.power_off("n1").run(10).boot("n1").run(30)
+        home += world.online("web") == "n1"
+    assert home <= 2

@@ -1,0 +1,106 @@
+"""Hosts that are paused together with their clocks, and may not see it: what a lease is still worth after that."""
+import pytest
+
+from simulation.hardware.health import leads
+from simulation.world import World
+
+
+@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("paused_s", [0.9, 1.2, 1.9])
+def test_a_leader_that_cannot_see_its_pause_gives_no_lease_that_outlasts_it(paused_s: float, seed: int) -> None:
+    """n4 does not hear n2, the next leader, and goes on beating to n1, which owns nothing."""
+    world = World(seed, drift=0.0).nodes("n1", "n2", "n3").nodes("n4", votes=0)
+    world.group("web", on="n4", nodes=("n4", "n3")).settle().run(5)
+    assert world.leader() == "n1"
+    world.cut("n2", "n4").run(20)
+    assert world.leader() == "n1" and world.online("web") == "n4"
+    world.suspend("n1").run(paused_s).machines["n1"].thaw(unseen_s=float("inf"))
+    world.run(until=lambda: world.online("web") and world.entry("web").state == "online", within_s=30).run(10)
+
+
+def test_a_host_that_has_a_new_lease_since_a_long_pause_may_be_paused_shortly() -> None:
+    """It owned nothing in between, so nothing told failfast of the new lease."""
+    world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n2", nodes=("n2", "n3")).settle().run(5)
+    machine = world.lead_elsewhere("n2").machines["n2"]
+    boot = machine.boot
+    world.suspend("n2").run(6)
+    machine.thaw(unseen_s=0.4)
+    assert world.run(5).online("web") == "n3" and machine.boot == boot
+    world.suspend("n2").run(0.1).thaw("n2")
+    assert not machine.estranged
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_a_pause_as_long_as_the_guard_is_seen_or_not_and_both_is_right(seed: int) -> None:
+    world = World(seed, drift=0.05).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5).lead_elsewhere("n2")
+    for longer in (1.0001, 1.001, 1.01):
+        world.suspend("n2").run(world.cluster.timing.guard_s * longer).thaw("n2").run(5)
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_what_starts_while_only_the_guard_covers_a_short_pause_is_right(seed: int) -> None:
+    """n2 dies, and n3 hears of it with the next change, when its lease is nearly over by its clock, which has stood."""
+    world = World(seed, drift=0.0).nodes("n1").nodes("n2", "n3", votes=0).group("web", on="n2", nodes=("n2", "n3"))
+    machine = world.group("mail", on="n1").settle().run(5).power_off("n2").run(1.2).cut("n1", "n3").machines["n3"]
+    world.suspend("n3").run(0.19).thaw("n3").run(until=lambda: world.entry("web").owner == "n3")
+    node, smf = machine.node, machine.smf
+    assert node is not None and node.lease_until is not None and smf is not None
+    until = node.lease_until
+    world.run(until=lambda: machine.clock.read() > until - 0.17).heal().ask("offline", "mail")
+    world.run(until=lambda: "web" in smf.active)
+    assert node.lease_until == until and machine.estranged
+
+
+def test_short_pauses_under_many_leases_do_not_add_up() -> None:
+    """n3 runs nothing, so nothing tells failfast of its leases."""
+    world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n2", nodes=("n2", "n3")).settle().run(5)
+    for _ in range(5):
+        world.suspend("n3").run(0.15).thaw("n3").run(5)
+    assert world.machines["n3"].covered
+
+
+def test_a_lease_from_before_the_daemon_had_another_timeout_is_of_then() -> None:
+    """n2 is paused twice under one lease of 2 s, and its daemon reckons with 1 s by now."""
+    world = World(seed=1, drift=0.0).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5).lead_elsewhere("n2")
+    machine = world.machines["n2"]
+    world.kill_daemon("n2")
+    machine.timeout_s = world.cluster.timing.timeout_s / 2
+    machine.start_daemon()
+    world.run(0.3).suspend("n2").run(0.8).thaw("n2").run(0.8)
+    assert machine.estranged and world.suspend("n2").machines["n2"].estranged
+    world.run(5)
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_a_host_whose_first_lease_came_in_during_a_pause_that_it_cannot_see_is_judged_as_one_with_a_lease(
+        seed: int) -> None:
+    """It goes on with what was sent to it meanwhile: a lease for its last beat, and a group that others have by now."""
+    world = World(seed, drift=0.0).nodes("n1", "n2", "n3").group("web", on="n1", nodes=("n1", "n2", "n3")).settle()
+    world.run(5).power_off("n3").run(5).machines["n3"].power_on()
+    node = world.run(until=lambda: world.joined("n3")).machines["n3"].node
+    assert node is not None and node.lease_until is None
+    said = node._heartbeats._seq
+    world.run(until=lambda: node._heartbeats._seq > said).suspend("n3").ask("move", "web", "n3")
+    world.run(until=lambda: world.entry("web").owner == "n3").run(until=lambda: world.entry("web").owner != "n3")
+    world.run(until=lambda: world.online("web") is not None).machines["n3"].thaw(unseen_s=0.9)
+    world.run(10)
+    assert world.online("web") not in (None, "n3")
+
+
+@pytest.mark.parametrize("seed", range(12))
+def test_a_leader_that_finds_the_ledger_of_another_one_after_a_pause_waits_for_the_leases_of_that(seed: int) -> None:
+    """Once disk1 has forgotten, n3 and disk2 are the majority: the other leader can do nothing, but owners have leases.
+
+    n3 reads of it first on a disk that it had written to when it was paused, and then hears of an older ballot.
+    """
+    world = World(seed, drift=0.0).nodes("n3").nodes("n1", "n2", votes=0).disk("disk1").disk("disk2")
+    world.group("web", on="n1").settle().power_off("n1").power_off("n2")
+    # It has led since the others were gone, and knows nothing of them.
+    world.run(until=lambda: world.online("web") == "n3").kill_daemon("n3").run(5)
+    world.run(until=lambda: any(key == "n3" for key, _ in world.partitions["disk2"]._busy)).suspend("n3")
+    world.boot("n1").boot("n2").run(until=lambda: world.online("web") in ("n1", "n2")).run(5)
+    world.partitions["disk1"].label_anew()
+    other = world.machines[world.leader() or ""]
+    world.run(until=lambda: not leads(other)).run(0.45).machines["n3"].thaw(unseen_s=0.9)
+    world.run(10)
+    assert world.online("web") is not None

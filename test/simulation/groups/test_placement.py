@@ -1,0 +1,154 @@
+"""Rules between groups, priority, failback and manual start, on whole simulated clusters."""
+import pytest
+
+from simulation.drawn.placed import with_rules
+from simulation.invariants import Broken
+from simulation.trial import trial
+from simulation.world import World
+from sundog.core.group.load import Load
+from sundog.core.group.objections import Nodes
+from sundog.core.lead import failback, upkeep, whole
+from sundog.core.ledger import whys
+from sundog.core.ledger.upkeep import Upkeep
+from sundog.core.place import outage, whatif
+
+ONE = {"cpu": 1}
+NEVER = float("-inf")
+
+
+def cluster(cpus=9, **groups):
+    world = World(seed=1, links=1).nodes("n1", "n2", "n3")
+    world.cluster = with_rules(world.cluster, groups, {"cpu": cpus})
+    return world.build().boot("n1").boot("n2").boot("n3").run(10)
+
+
+def hosts(world):
+    return [world.online(name) for name in world.cluster.groups]
+
+
+def asked(world, *words, **more):
+    answer = world.answered(world.ask(*words, **more))
+    assert answer.ok, answer.text
+    return world.run(5)
+
+
+def apply(world, cpus=9, **groups):
+    assert world.answered(world.apply(with_rules(world.cluster, groups, {"cpu": cpus}), "n2")).ok
+    return world.run(40)
+
+
+def test_a_higher_priority_displaces_the_lowest_which_starts_again_when_there_is_room():
+    world = cluster(1, db={"uses": ONE, "priority": 9}, mail={"uses": ONE, "priority": 5}, test={"uses": ONE})
+    assert hosts(world.power_off("n1").run(10)) == ["n3", "n2", None]
+    assert "too little cpu" in world.entry("test").why and world.codes["DISPLACED"] == 1
+    assert hosts(world.boot("n1").run(10)) == ["n3", "n2", "n1"]
+
+
+def test_a_move_to_a_full_node_is_refused():
+    world = cluster(1, db={"uses": ONE, "priority": 9}, test={"uses": ONE})
+    assert "too little cpu" in world.answered(world.ask("move", "db", "n2")).text
+
+
+def test_two_moves_at_once_do_not_take_the_same_room():
+    world = cluster(1, a={"uses": ONE}, b={"uses": ONE})
+    asks = [world.ask("move", name, "n3") for name in "ab"]
+    assert sorted(world.answered(ask).ok for ask in asks) == [False, True]
+
+
+def test_partners_move_together_and_follow_one_that_cannot_start():
+    world = cluster(db={}, web={"together": ["db"], "after": ["db"]})
+    assert hosts(asked(world, "move", "db", "n3")) == ["n3", "n3"]
+    world.failing.add(("n2", "web", "start"))
+    assert hosts(asked(world, "move", "web", "n2").run(10)) == ["n1", "n1"]
+
+
+def test_partners_stay_together_when_one_is_in_use():
+    world = cluster(db={}, web={"together": ["db"]})
+    world.held.add(("n1", "web"))
+    assert hosts(asked(world, "move", "db", "n2").run(20)) == ["n1", "n1"]
+
+
+@pytest.mark.parametrize("words", [(whole.STOP,), ("offline", "db"), ("leave", "db")])
+def test_groups_stop_in_the_reverse_order_of_their_start(words):
+    world = cluster(web={"after": ["app"]}, app={"after": ["db"]}, db={})
+    assert world.started("n1", "db") < world.started("n1", "app") < world.started("n1", "web")
+    world.ask(*words)
+    world.run(until=lambda: not world.smf("n1").groups["db"].serves)
+    assert NEVER < world.stopped("n1", "web") < world.stopped("n1", "app")
+    assert all(hosts(asked(asked(world.run(5), whole.START), "online", "db")))
+
+
+def test_a_group_keeps_running_when_the_one_after_it_is_in_use():
+    world = cluster(db={}, web={"after": ["db"]})
+    world.held.add(("n1", "web"))
+    assert hosts(asked(world, "offline", "db").run(20)) == ["n1", "n1"]
+    assert world.stopped("n1", "db") == NEVER and "web has to stop first" in world.entry("db").why
+
+
+def test_a_failover_does_not_restart_the_groups_after_it():
+    world = cluster(db={}, web={"after": ["db"], "apart": ["db"]})
+    assert hosts(world.power_off("n1").run(10)) == ["n3", "n2"] and world.entry("web").epoch == 1
+
+
+def test_a_drain_moves_the_largest_group_last():
+    world = cluster(a={"uses": {"cpu": 4}}, b={"uses": ONE}, c={"uses": {"cpu": 2}})
+    asked(world, upkeep.SUSPEND, node="n1", names=upkeep.words(Upkeep("patching", "ann", 0)))
+    assert NEVER < world.started("n2", "b") < world.stopped("n1", "c") < world.stopped("n1", "a")
+
+
+def test_a_group_with_a_window_goes_home_only_when_that_is_open():
+    world = cluster(web={"failback": "02:00-04:00"}).power_off("n1").run(10).boot("n1").run(60)
+    assert hosts(world) == ["n2"]
+    assert hosts(asked(world, failback.WINDOW, "web")) == ["n1"]
+
+
+def test_a_manual_group_fails_over_but_waits_for_an_operator_after_all_hosts_were_down():
+    world = cluster(web={"start": "manual"}, db={})
+    assert hosts(world) == [None, "n1"]
+    assert hosts(asked(world, "online", "web").power_off("n1").run(10)) == ["n2", "n2"]
+    world.power_off("n2").power_off("n3").boot("n1").boot("n2").boot("n3").run(15)
+    assert world.online("db") and world.entry("web").why == whys.BY_HAND
+    assert asked(world, "online", "web").online("web")
+
+
+@pytest.mark.parametrize("change", [
+    {"a": {"nodes": ["n2", "n3"]}}, {"a": {"nodes": ["n2", "n1"], "failback": "automatic"}}, {"a": {"apart": ["b"]}},
+    {"a": {"uses": {"cpu": 9}, "priority": 9}}, {"a": {"after": ["c"]}, "c": {"start": "manual"}},
+    {"c": {"nodes": ["n1"], "uses": {"cpu": 9}, "priority": 9}}, {"c": {"nodes": ["n2"], "together": ["a"]}},
+    {"a": {"start": "manual"}}], ids=str)
+def test_no_change_of_the_configuration_moves_a_running_group(change):
+    groups = {"a": {}, "b": {"uses": ONE}}
+    world = apply(cluster(**groups), **{**groups, **change})
+    world.lead_elsewhere(world.leader()).run(30)
+    assert world.stopped("n1", "a") == world.stopped("n1", "b") == NEVER
+
+
+def test_a_new_group_displaces_another_when_an_operator_asks_for_it():
+    world = apply(cluster(a={}), a={}, b={"nodes": ["n1"], "apart": ["a"], "priority": 1})
+    assert hosts(world) == ["n1", None]
+    assert hosts(asked(world, "online", "b")) == ["n2", "n1"]
+
+
+def test_a_failback_that_was_due_outlasts_a_change():
+    world = cluster(web={"failback": "automatic"}).power_off("n1").run(10).boot("n1").run(5)
+    assert hosts(apply(world, web={"failback": "automatic"}, db={}))[0] == "n1"
+
+
+@pytest.mark.parametrize("node", ["n1", "n2", "n3"])
+def test_a_forecast_comes_true(node):
+    world = cluster(2, db={"uses": ONE, "priority": 9}, web={"uses": ONE, "together": ["db"], "after": ["db"]},
+                    **{f"g{number}": {"nodes": "any", "uses": ONE, "priority": number} for number in range(4)})
+    told = whatif.simulated(world.cluster, Nodes(), world.invariants.latest, outage.Present(), [node])
+    assert hosts(world.power_off(node).run(15)) == [one["to"] for one in told["groups"].values()]
+    assert told["homeless"] == ["g0", "g1"]
+
+
+def test_a_start_beyond_capacity_is_found_out(monkeypatch):
+    monkeypatch.setattr(Load, "objection", lambda *_: None)
+    with pytest.raises(Broken, match="^P1"):
+        cluster(1, a={"uses": ONE}, b={"uses": ONE})
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_the_rules_hold_in_a_storm(seed):
+    trial(seed, storm_s=60.0, profile="placement")

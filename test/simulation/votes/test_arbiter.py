@@ -1,0 +1,304 @@
+"""Two nodes whose ping targets break the tie (rule 9): what they do alone, and what comes of two that went on alone."""
+import os
+from dataclasses import replace
+
+import pytest
+
+from simulation.scenarios import two
+from simulation.script import Fault, Script
+from simulation.trial import replay, trial
+from simulation.world import World
+from sundog.config.model import DiskHolder
+from sundog.config.sections.fencing import HEAD_START_S
+from sundog.core.ledger.events import Arbitrated, Heard, Preflight
+from sundog.core.ledger.frames import Heartbeat
+from sundog.core.vote.arbiter import LED_ALONE
+
+
+@pytest.fixture
+def world() -> World:
+    return two()
+
+
+def test_the_survivor_of_two_takes_over_by_its_targets(world: World) -> None:
+    world.settle().run(5).power_off("n1")
+    world.run(until=lambda: world.online("web") == "n2", within_s=5)
+    assert world.online("db") == "n2" and world.resets == 0
+    world.boot("n1").run(until=lambda: world.invariants.latest.alone == "", within_s=20)
+    world.run(5)
+    assert world.resets == 0
+
+
+def test_the_node_that_does_not_reach_its_targets_resets_itself(world: World) -> None:
+    for cut in ("n1", "n2"):
+        other = "n2" if cut == "n1" else "n1"
+        world.settle().run(5)
+        assert world.pings is not None
+        world.pings.unreached.add(cut)
+        world.cut(cut).run(until=lambda at=other: world.online("web") == world.online("db") == at, within_s=10)
+        world.pings.unreached.clear()
+        world.heal().run(20)
+        for group, home in (("web", "n1"), ("db", "n2")):
+            world.ask("move", group, home)
+        world.run(10)
+    assert world.resets == 2
+
+
+def test_a_host_that_booted_without_a_network_has_time_to_find_the_other(world: World) -> None:
+    """Pings that waited for ARP are answered all at once, and the other node is found a second after the target."""
+    world.settle().run(5)
+    assert world.pings is not None
+    world.pings.unreached.add("n1")
+    world.cut("n1").run(until=lambda: world.online("web") == world.online("db") == "n2", within_s=10)
+    machine = world.run(until=lambda: world.is_up("n1"), within_s=30).run(5).machines["n1"]
+    world.pings.unreached.clear()
+    world.pings.honest, began_at = False, machine.clock.read() - 0.8
+    for beats in range(5):
+        machine.happen(Arbitrated(began_at + beats * 0.2, {}))
+    world.run(1).heal().run(10)
+    assert world.online("web") == world.online("db") == "n2" and world.resets == 1 and not world.forgotten
+
+
+def test_who_was_frozen_gives_way_to_no_run_of_the_other_that_is_over() -> None:
+    """What n1 said before its power was cut waits for n2; n1 comes back without having led, and hears that n2 has."""
+    faults = (Fault(428.752, "cut off", ["n1", 0.5071, 1.1, 1.048]),
+              Fault(436.403, "cut pair", [["n1", "n2"], 0.5278, 3.0, 0.9398]),
+              Fault(441.034, "freeze", ["n2", 8.0, 1.1108]),
+              Fault(441.28, "cut pair", [["n2", "n1"], 0.801, 0.9, 1.1849]),
+              Fault(449.901, "power cut", ["n1", 0.9933, 8.8047]),
+              Fault(457.297, "cut pair", [["n1", "n2"], 0.1816, 1.5, 0.9747]))
+    assert replay(Script(112, "forks", 2.0, 600.0, faults)).codes["FORK"]
+
+
+@pytest.mark.parametrize("booted", [True, False])
+def test_targets_that_change_sides_let_the_other_in_when_the_leases_by_them_are_over(world: World,
+                                                                                         booted: bool) -> None:
+    """n1, still cut off from n2, comes to the targets at the moment in which n2 loses them; also without a boot."""
+    world.settle().run(5)
+    assert world.pings is not None
+    if not booted:
+        world.ask("move", "web", "n2")
+        world.run(5)
+    world.pings.unreached.add("n1")
+    world.cut("n1").run(until=lambda: world.online("web") == world.online("db") == "n2", within_s=10)
+    world.run(until=lambda: world.is_up("n1"), within_s=30).run(5)
+    world.pings.unreached = {"n2"}
+    world.run(until=lambda: world.started("n1", "web") > world.started("n2", "web"), within_s=10)
+    assert world.stopped("n2", "web") < world.started("n1", "web") and world.resets == 1 + booted
+
+
+def test_what_the_survivor_did_alone_is_not_lost_when_its_daemon_dies_as_the_other_comes_back(world: World) -> None:
+    """The targets remember nothing: while the other is heard it is asked itself, not they in its place."""
+    world.settle().run(5).power_off("n1").run(until=lambda: world.online("web") == "n2", within_s=5)
+    world.ask("offline", "db", at="n2")
+    world.run(5).boot("n1").run(until=lambda: world.is_up("n1"), within_s=40).kill_daemon("n2").run(30)
+    assert world.entry("db").wanted == "offline" and world.online("web") and world.forgotten == 0
+
+
+def test_of_two_that_lost_their_power_the_one_that_comes_back_runs_what_it_can_alone(world: World) -> None:
+    world.settle().run(5).power_off("n1").power_off("n2").run(5).boot("n1")
+    world.run(until=lambda: world.online("web") == world.online("db") == "n1", within_s=10)
+
+
+def test_who_comes_back_with_a_ledger_made_alone_gives_way_to_the_one_that_runs_everything(world: World) -> None:
+    """n2 did not know what n1 had done alone, and has done something else since."""
+    world.settle().run(5).power_off("n2").run(until=lambda: world.online("db") == "n1", within_s=5)
+    world.run(3).power_off("n1").boot("n2")
+    world.run(until=lambda: world.online("web") == world.online("db") == "n2", within_s=60)
+    began = world.started("n2", "web")
+    world.boot("n1").run(60)
+    assert (world.machines["n1"].files, world.machines["n2"].files) == (2, 1)
+    assert world.started("n2", "web") == began and world.online("web") == world.online("db") == "n2"
+
+
+def test_a_node_that_reaches_no_targets_does_not_go_on_alone(world: World) -> None:
+    world.settle().run(5)
+    assert world.pings is not None
+    world.pings.unreached.add("n2")
+    world.power_off("n1").run(10)
+    assert world.online("web") is None
+
+
+@pytest.mark.parametrize("seed", [1, 2])
+def test_two_that_reach_the_targets_but_not_each_other_leave_alone_what_answers(seed: int) -> None:
+    world = two(seed, honest=False)
+    world.settle().run(5).cut("n1").run(15)
+    assert [machine.key for machine in world.active_on("web")] == ["n1"]
+    assert [machine.key for machine in world.active_on("db")] == ["n2"]
+    world.heal().run(until=lambda: (world.online("web"), world.online("db")) == ("n1", "n2"), within_s=60)
+    assert world.forgotten == 1 and world.codes["FORK"] >= 1 and world.resets == 0
+
+
+@pytest.mark.parametrize("seed", [1, 2, 3, 4])
+def test_two_that_would_shoot_each_other_do_not_both_go_dark(seed: int) -> None:
+    """The device of the first by name is asked later, as the configuration has it where nobody says otherwise."""
+    world = two(seed, honest=False).fence("n1", delay_s=HEAD_START_S, after="stay-off").fence("n2", after="stay-off")
+    world.settle().run(5).cut("n1").run(until=lambda: not world.is_up("n2"), within_s=5)
+    world.run(30)
+    assert world.online("web") == world.online("db") == "n1"
+
+
+@pytest.mark.parametrize("policy", ["stop-both", "yield"])
+def test_two_owners_after_healing(policy: str) -> None:
+    world = World(seed=3).nodes("n1", "n2").arbiter(False, policy).group("web", on="n2")
+    world.settle().run(5)
+    assert world.pings is not None
+    world.pings.hidden = True           # the address does not answer the other node's probes
+    world.cut("n1").run(15)
+    assert len(world.active_on("web")) == 2
+    world.heal()
+    if policy == "stop-both":
+        world.run(until=lambda: world.entry("web").wanted == "offline" and not world.active_on("web"), within_s=30)
+        world.run(20)
+        assert not world.active_on("web") and world.codes["DOUBLE-OWNER"] >= 1
+        world.answered(world.ask("online", "web"))
+    world.run(until=lambda: world.online("web") is not None, within_s=30)
+    world.run(20)
+    assert world.voters_are_whole() and world.forgotten == 1
+
+
+SEEDS = int(os.environ.get("SUNDOG_SIM_SEEDS", "60"))
+
+
+@pytest.mark.parametrize("first", range(0, SEEDS, 10))
+def test_storms_double_nothing_while_the_assumption_holds(first: int) -> None:
+    for seed in range(first, min(first + 10, SEEDS)):
+        trial(seed, storm_s=60.0, profile="pings")
+
+
+@pytest.mark.parametrize("first", range(0, SEEDS, 10))
+def test_storms_in_which_both_reach_the_targets_come_right_again(first: int) -> None:
+    for seed in range(first, min(first + 10, SEEDS)):
+        trial(seed, storm_s=60.0, profile="forks")
+
+
+def test_both_owners_stop_also_where_the_one_that_gives_way_hears_the_other_first() -> None:
+    world = World(seed=3).nodes("n1", "n2").arbiter(False, "stop-both").group("web", on="n2").settle().run(5)
+    assert world.pings is not None
+    world.pings.hidden = True
+    world.cut("n1").run(15)
+    assert len(world.active_on("web")) == 2
+    world.wire.heal()
+    world.cut("n2", "n1", one_way=True).run(12).heal()
+    world.run(until=lambda: world.entry("web").wanted == "offline" and not world.active_on("web"))
+    world.run(until=lambda: world.joined("n2"))
+
+
+def unfit(world: World, **why: str) -> None:
+    for machine in world.machines.values():
+        machine.happen(Preflight(why))
+
+
+@pytest.mark.parametrize("leaves", [False, True])
+def test_an_arbiter_that_is_to_be_replaced_is_as_safe_as_one_that_stays(leaves: bool) -> None:
+    """A disk that does not answer yet is to take its place: until it does the arbiter's vote counts."""
+    world = World(seed=3).nodes("n1", "n2").arbiter(True, "stop-both").group("web", on="n1").settle().run(5)
+    assert world.pings is not None
+    world.answered(world.ask("offline", "web"))
+    unfit(world, web="its storage is away")
+    world.answered(world.ask("online", "web"))
+    world.run(3)
+    if leaves:
+        world.disk_fails("disk1")
+        disk = {"disk1": DiskHolder("disk1", "/dev/rdsk/disk1")}
+        assert world.answered(world.apply(replace(world.cluster, arbiter=None, holders=disk), "n1")).ok
+        world.run(10)
+        assert world.codes["VOTERS-WAIT"] and "arbiter" in world.voters()
+    world.pings.unreached = {"n2"}
+    world.cut("n1").run(5)
+    unfit(world)
+    world.run(until=lambda: world.online("web") == "n1", within_s=10).run(3)
+    world.pings.unreached = {"n1"}                      # they change sides: at no time both reach them
+    world.run(until=lambda: [machine.key for machine in world.active_on("web")] == ["n2"])
+
+
+def test_what_the_dead_node_started_alone_is_taken_from_it_by_force() -> None:
+    """The other has not heard of that, but knows that its lease is over."""
+    world = World(seed=3).nodes("n1", "n2").arbiter(True, "stop-both").group("web", on="n1").settle().run(5)
+    world.answered(world.ask("offline", "web"))
+    world.run(until=lambda: not world.active_on("web")).run(3).power_off("n2").run(5)
+    world.answered(world.ask("online", "web", at="n1"))
+    world.run(until=lambda: world.online("web") == "n1").run(3)
+    world.power_off("n1").boot("n2").run(until=lambda: world.joined("n2"))
+    world.answered(world.ask("online", "web", at="n2"))
+    world.run(until=lambda: world.online("web") == "n2")
+
+
+def both_own(seed: int = 6) -> World:
+    """Each has carried on alone, and has both groups; the links are there again."""
+    world = two(seed, honest=False).settle().run(5)
+    assert world.pings is not None
+    world.pings.hidden = True
+    world.cut("n1").run(15)
+    assert len(world.active_on("web")) == len(world.active_on("db")) == 2
+    world.pings.hidden = False
+    world.wire.heal()
+    return world
+
+
+@pytest.mark.parametrize(("gives", "stays"), [("n1", "n2"), ("n2", "n1")])
+def test_nobody_gives_way_to_one_that_gives_way(gives: str, stays: str) -> None:
+    """While one stops what it has, the daemon of the other is started again, and has not led since then."""
+    world = both_own()
+    world.slowness = 20.0
+    one = world.machines[gives]
+    if gives == "n1":
+        world.kill_daemon("n1", back_in_s=0.05)         # it is the first named, and gives way as it has not led
+    world.run(until=lambda: one.node is not None and bool(one.node._fork.gives_way)).run(0.3)
+    world.kill_daemon(stays, back_in_s=0.3).run(1)
+    world.slowness = 1.0
+    world.run(60)
+    assert (one.files, world.machines[stays].files) == (2, 1)
+
+
+def test_one_that_gives_way_comes_back_also_when_the_other_has_stopped_what_both_had() -> None:
+    world = both_own()
+    world.cut("n2", "n1", one_way=True).run(2)
+    for group in ("web", "db"):
+        world.ask("offline", group, at="n1")
+    world.run(8).heal().run(until=lambda: world.joined("n2"))
+
+
+@pytest.mark.parametrize("late_s", [0.05 * step for step in range(8)])
+def test_a_host_whose_network_comes_back_hears_the_other_before_it_goes_on_alone(late_s: float) -> None:
+    """It has booted while it was cut off, and the targets answer a moment before the other node says anything."""
+    world = World(seed=1).nodes("n1", "n2").arbiter(honest=False).group("web", on="n1").group("db", on="n2").settle()
+    assert world.pings is not None
+    world.pings.unreached.add("n1")
+    world.cut("n1").run(until=lambda: world.online("web") == world.online("db") == "n2", within_s=10)
+    world.run(until=lambda: world.is_up("n1"), within_s=30).run(5 + late_s)
+    world.pings.unreached.clear()
+    world.run(0.4).heal().run(10)
+    assert "FORK" not in world.codes and world.online("web") == world.online("db") == "n2"
+
+
+def test_two_that_have_both_given_way_do_not_both_forget() -> None:
+    """n1 hears that n2 has led, and has not since its daemon started; n2 hears what n1 said before that."""
+    world = World(seed=3).nodes("n1", "n2").arbiter(False, "yield").group("web", on="n2").settle().run(5)
+    assert world.pings is not None
+    world.cut("n1").run(15)
+    one, other = world.machines["n1"], world.machines["n2"]
+    assert one.node is not None and other.node is not None
+    assert one.node.voting.alone.vote == other.node.voting.alone.vote == LED_ALONE
+    late = Heard("link0", "n1", one.boot_id, one.node.boot.incarnation, Heartbeat(10 ** 6, 0.0, 1, "", vote=LED_ALONE))
+    world.kill_daemon("n1", back_in_s=0.1)
+    world.wire.heal()
+    world.cut("n1", "n2", one_way=True).run(until=lambda: one.node is not None and one.node.voting.alone.gave_way)
+    other.happen(late)
+    assert other.node.voting.alone.gave_way
+    world.run(1).heal().run(until=lambda: world.online("web") is not None).run(20)
+    assert world.forgotten == 1 and world.voters_are_whole()
+
+
+def test_what_was_assigned_alone_and_never_started_waits_for_the_leases_of_the_other() -> None:
+    """n2 takes g0 by the targets' word and dies in that step; n1 does the same, and runs it when n2 leads again."""
+    faults = (Fault(88.276, "cut pair", [["n2", "n1"], 0.971, 1.5, 1.1547]),
+              Fault(93.271, "cut off", ["n2", 0.0139, 8.0, 0.898]),
+              Fault(98.89, "targets lost", ["n2", 3.0, 0.9469]),
+              Fault(109.788, "freeze in a step", ["n1", 11, 3.0, 0.9289]),
+              Fault(123.985, "cut off", ["n2", 0.2432, 8.0, 1.192]),
+              Fault(125.263, "targets lost", ["n1", 0.5, 1.0626]),
+              Fault(130.975, "cut off", ["n2", 0.945, 8.0, 1.0327]),
+              Fault(136.105, "daemon crash in a step", ["n2", 4, 0.6823]),
+              Fault(136.109, "targets lost", ["n2", 0.4, 0.8754]))
+    replay(Script(581, "pings", 2.0, 150.0, faults))

@@ -1,0 +1,62 @@
+"""A cluster while it has no leader: who gets to lead, and how the others learn it."""
+import pytest
+
+from simulation.tap import tapped
+from simulation.world import World
+from sundog.core.ledger.frames import Elected
+
+
+def test_a_node_that_missed_the_announcement_is_told_again_by_a_leader_that_it_does_not_beat_to() -> None:
+    """Voters out of each other's reach leave it to a node without a vote to lead, and nobody beats to that."""
+    world = World(seed=2).nodes("n1", "n2", "n3").nodes("n4", "n5", "n6", votes=0).group("web", on="n5")
+    world.settle().run(5)
+    for one, other in (("n1", "n2"), ("n2", "n3"), ("n1", "n3")):
+        world.cut(one, other)
+    world.cut("n4").cut("n6", "n5").run(until=lambda: world.leader() == "n6", within_s=60)
+    world.heal().run(until=lambda: world.online("web") is not None and world.joined("n4"))
+
+
+@pytest.mark.parametrize("nodes", [3, 7])
+def test_candidates_let_each_other_through_where_to_store_a_promise_takes_three_times_as_long_as_the_next_one_waits(
+        nodes: int) -> None:
+    for seed in range(4):
+        world = World(seed).nodes(*(f"n{number}" for number in range(1, nodes + 1))).group("web", on="n1")
+        world.store_s = 0.15
+        world.settle(within_s=5)
+
+
+@pytest.mark.parametrize("for_s", [5.3, 0.6, 0.1])
+@pytest.mark.parametrize("disk", [True, False])
+def test_a_node_that_hears_nobody_keeps_no_others_from_electing_a_leader_in_time(disk: bool, for_s: float) -> None:
+    """All hear n2, and it hears none: the leader dies, and a sound owner is not reset."""
+    for seed in range(1, 7):
+        world = World(seed).nodes("n1", "n2", "n3", "n4", *(() if disk else ("n5",)))
+        if disk:
+            world.disk()
+        world.group("web", on="n3", nodes=("n3", "n4")).settle().run(5)
+        for node in world.machines:
+            if node != "n2":
+                world.cut(node, "n2", one_way=True)
+        world.run(for_s)
+        assert world.leader() == "n1"
+        world.power_off("n1").run(6)
+        assert not world.resets
+
+
+def test_a_leader_that_was_paused_past_its_authority_tells_nobody_that_it_leads() -> None:
+    """They would wait for it again, and the next leader would come too late for their leases."""
+    world = World(seed=1).nodes("n1", "n2", "n3").group("web", on="n2").settle().run(5)
+    leader = world.leader() or ""
+    with tapped(world, lambda sender, to, body: sender.key == leader and type(body) is Elected) as told:
+        world.freeze(leader).run(0.82).thaw(leader).run(0.01)
+    assert not told and world.codes["LEADER-LOST"] == 1
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_change_that_slow_disks_take_long_to_store_does_not_cost_the_leader_its_authority(seed: int) -> None:
+    """What a majority acknowledges meanwhile, of before the change, still renews it."""
+    world = World(seed).nodes("n1", "n2", "n3").group("web", on="n1").group("db", on="n2").settle().run(10)
+    world.store_s = 0.12 * world.cluster.timing.timeout_s
+    for _ in range(10):
+        world.run(6).ask("move", "web", at="n1")
+    assert world.run(10).codes["LEADER-ELECTED"] == 1 and world.resets == 0

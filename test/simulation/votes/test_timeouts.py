@@ -1,0 +1,131 @@
+"""Nodes with another `timing.timeout` than the rest: they hear each other no more, and no group has two owners."""
+import pytest
+
+from simulation.world import World
+from sundog.core.vote import paxos
+
+LONG_S, SHORT_S = 6.0, 2.0
+
+
+class Site(World):
+    """All have LONG_S at first."""
+
+    def __init__(self, seed: int, *nodes: str) -> None:
+        super().__init__(seed, LONG_S)
+        self.nodes(*nodes)
+
+    def restarted(self, timeout_s: float, *keys: str) -> "Site":
+        """An operator writes another timeout into the file of these nodes and restarts their coordinators."""
+        for key in keys:
+            self.machines[key].timeout_s = timeout_s
+            self.kill_daemon(key)
+        return self
+
+
+@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("holder", ["disk", "witness"])
+def test_the_one_with_the_shorter_timeout_waits_for_the_leases_of_the_other(holder: str, seed: int) -> None:
+    world = Site(seed, "n1", "n2")
+    (world.disk if holder == "disk" else world.witness)("third")
+    world.group("web", on="n1").settle().run(5)
+    world.lead_elsewhere("n2").restarted(SHORT_S, "n2").run(10)
+    assert world.online("web") == "n1"
+    world.freeze("n1").run(SHORT_S + 1.5).thaw("n1").run(30)
+    assert world.online("web")
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_what_a_disk_keeps_tells_of_a_longer_timeout_that_a_node_has_missed(seed: int) -> None:
+    world = Site(seed, "n1", "n2")
+    world.disk().group("web", on="n1").build()
+    for machine in world.machines.values():
+        machine.timeout_s = SHORT_S
+    world.settle().run(5)
+    world.power_off("n2").run(1)
+    world.restarted(LONG_S, "n1").run(until=lambda: world.leader() == "n1" and world.online("web") == "n1").run(20)
+    world.boot("n2").run(until=lambda: world.is_up("n2")).run(10)
+    world.freeze("n1").run(SHORT_S + 1 + seed / 4).thaw("n1").run(30)
+    assert world.online("web")
+
+
+@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("forgotten", ["n1", "n3"])
+def test_a_majority_with_a_shorter_timeout_waits_for_the_lease_of_who_was_forgotten(forgotten: str, seed: int) -> None:
+    """n1 leads before."""
+    world = Site(seed, "n1", "n2", "n3")
+    world.group("web", on=forgotten).settle().run(5)
+    world.restarted(SHORT_S, *{"n1", "n2", "n3"} - {forgotten})
+    world.run(until=lambda: world.online("web") not in (None, forgotten), within_s=3 * LONG_S)
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_of_two_with_a_ping_arbiter_only_the_one_with_the_earlier_timeout_goes_on_alone(seed: int) -> None:
+    for changed, kept in (("n1", "n2"), ("n2", "n1")):
+        world = Site(seed, "n1", "n2")
+        world.arbiter(honest=False).group("web", on="n1").group("db", on="n2").settle().run(5)
+        world.restarted(SHORT_S, changed)
+        world.run(until=lambda at=world, node=kept: at.online("web") == at.online("db") == node, within_s=60).run(30)
+        world.restarted(SHORT_S, kept)
+        world.run(until=lambda at=world, node=changed: at.joined(node), within_s=60)
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_a_leader_that_loses_its_disk_keeps_its_groups_for_the_whole_of_its_longer_lease(seed: int) -> None:
+    """n2 may lead before that is over, and takes nothing yet."""
+    world = Site(seed, "n1", "n2")
+    world.disk("third").group("web", on="n1").settle().run(5)
+    world.lead_elsewhere("n2").restarted(SHORT_S, "n2").run(10)
+    world.partitions["third"].unreachable.add("n1")
+    world.run(until=lambda: world.online("web") == "n2", within_s=2 * LONG_S)
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_leases_by_the_longer_timeout_are_waited_for_before_a_ballot_and_not_only_after(seed: int) -> None:
+    """n1 starts again and shows that it leads no more; n2, which may lead then, starts again and finds its own L."""
+    world = Site(seed, "n1", "n2")
+    world.disk().group("web", on="n1").settle().run(5)
+    world.lead_elsewhere("n2").restarted(SHORT_S, "n2").run(10)
+    world.kill_daemon("n1").run(1 + seed / 16).kill_daemon("n2", back_in_s=0.3).run(20)
+    assert world.online("web")
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_two_with_a_ping_arbiter_begin_with_a_new_timeout_though_one_has_lost_its_vote_file(seed: int) -> None:
+    world = Site(seed, "n1", "n2")
+    world.arbiter().group("web", on="n1").group("db", on="n2").settle().run(5)
+    for key in ("n1", "n2"):
+        world.kill_daemon(key, back_in_s=None)
+    world.run(1).machines["n2"].lose_vote_file()
+    for machine in world.machines.values():
+        machine.timeout_s = SHORT_S
+        machine.start_daemon()
+    world.run(20).run(until=lambda: all(map(world.online, ("web", "db"))), within_s=60)
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_who_has_promised_its_vote_to_another_timeout_does_not_go_on_alone_with_the_old_one(seed: int) -> None:
+    """Of two with a new L one gives the other its vote, dies before it accepts the ledger, and gets its old L back."""
+    world = Site(seed, "n1", "n2")
+    world.arbiter(honest=False).group("web", on="n1").group("db", on="n2").settle().run(5)
+    assert world.pings is not None
+    world.pings.hidden = True
+
+    def known(key: str) -> float:
+        newest = paxos.newest(world.machines[key].stored.blocks.values())
+        return 0.0 if newest is None else newest.timeout_s
+    world.restarted(SHORT_S, "n1", "n2").run(until=lambda: {known("n1"), known("n2")} == {SHORT_S, LONG_S})
+    world.restarted(LONG_S, "n1" if known("n1") == LONG_S else "n2")
+    for _ in range(100):
+        world.run(0.5)
+        assert all(sum(one.can_write for one in world.active_on(group)) < 2 for group in ("web", "db"))
+
+
+@pytest.mark.parametrize("rate", [0.95, 1.0, 1.05])
+def test_a_host_paused_past_its_lease_has_until_the_deadline_that_its_longer_timeout_set(rate: float) -> None:
+    """Failfast keeps that deadline when the coordinator starts again with a shorter L, whatever the clock is off."""
+    world = Site(0, "n1", "n2", "n3").group("web", on="n1").build()
+    world.machines["n1"].clock.rate = rate
+    world.settle().run(5).restarted(SHORT_S, "n1").run(1)
+    world.suspend("n1").run(LONG_S + 1).thaw("n1").run(LONG_S)
+    assert world.resets == 1
+    assert world.online("web") in ("n2", "n3")

@@ -1,0 +1,67 @@
+"""Three nodes whose frames arrive at once: what tests of the core's machine begin with."""
+from typing import Dict, List, Type, TypeVar
+
+from sundog.config.model import Cluster, Group, NodeSpec, Resource, Timing
+from sundog.core.ledger import effects, events
+from sundog.core.ledger.effects import Effect, Stored
+from sundog.core.ledger.events import Boot, Heard
+from sundog.core.node import Node
+
+NODES = ("n1", "n2", "n3")
+CLUSTER = Cluster("shop", "key", {name: NodeSpec(name, ()) for name in NODES}, {},
+                  {"web": Group("web", NODES, (Resource("ip", "floating-ip", (), ()),))}, Timing(2.0), source="x")
+Kind = TypeVar("Kind", bound=Effect)
+
+
+def of(kind: Type[Kind], done: List[Effect]) -> List[Kind]:
+    return [one for one in done if isinstance(one, kind)]
+
+
+class Cell:
+    """Three nodes whose frames arrive at once, on clocks that agree; starts and stops succeed when asked to."""
+
+    cluster = CLUSTER
+
+    def __init__(self) -> None:
+        self.now = 0.0
+        self.nodes: Dict[str, Node] = {}
+        self.runs = dict.fromkeys(NODES, 0)             # of each node's daemon
+        self.done: Dict[str, List[Effect]] = {name: [] for name in NODES}
+        for name in NODES:
+            self.boot(name)
+
+    def boot(self, name: str) -> None:
+        self.runs[name] += 1
+        boot = Boot(f"boot-{name}", self.runs[name], f"host-{name}")
+        self.nodes[name] = Node(self.cluster, name, boot, Stored(life=f"{name}.1"))
+        self.happen(name, events.Adopted({}))
+
+    def restart_daemon(self, name: str, found: Dict[str, str]) -> None:
+        """The daemon alone: what it stored and what runs are there still."""
+        stored = of(effects.Store, self.done[name])[-1].stored
+        self.runs[name] += 1
+        self.nodes[name] = Node(self.cluster, name, Boot(f"boot-{name}", self.runs[name], f"host-{name}"), stored)
+        self.happen(name, events.Adopted(found))
+
+    def happen(self, name: str, event: events.Event) -> List[Effect]:
+        if name not in self.nodes:
+            return []
+        wanted = self.nodes[name].step(self.now, event)
+        self.done[name] += wanted
+        for one in of(effects.Send, wanted):
+            self.happen(one.to, Heard("lan", name, f"boot-{name}", self.runs[name], one.body))
+        return wanted
+
+    def run(self, for_s: float) -> "Cell":
+        end = self.now + for_s
+        while self.now < end:
+            self.now += 0.05
+            for name in list(self.nodes):
+                if self.nodes[name].wake_at(self.now) <= self.now:
+                    self.happen(name, events.Tick())
+        return self
+
+    def settled(self) -> "Cell":
+        self.run(3.0)
+        self.happen("n1", events.Activated("web", 1, True))
+        return self.run(1.0)

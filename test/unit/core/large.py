@@ -1,0 +1,51 @@
+"""500 groups on 32 hosts: each with a pool, a zone and an address, a tenth with relations to others."""
+from dataclasses import replace
+from random import Random
+
+from simulation.drawn.placed import with_rules
+from sundog.config.fields import Cidr, PoolName, ZoneName
+from sundog.config.model import Cluster, NodeSpec, Resource
+from sundog.core.group import moves
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import Ledger, Member
+from sundog.core.place import forecast
+
+HOSTS = tuple(f"n{number}" for number in range(1, 33))
+GROUPS = 500
+_KINDS = ("shop", "crm", "mail", "wiki", "billing", "ldap", "build", "files", "proxy", "erp")
+
+
+def cluster():
+    draw, groups = Random(1), {}
+    for number in range(GROUPS):
+        related = {draw.choice(("together", "apart", "after")): [list(groups)[-1]]} if number % 10 == 9 else {}
+        groups[f"{draw.choice(_KINDS)}-{number}"] = {
+            "nodes": "any", "uses": {"memory": draw.choice((2, 4, 8, 16)) << 30, "cpu": draw.randint(1, 4)},
+            "priority": draw.randrange(4), **related}
+    bare = Cluster("large", "key", {name: NodeSpec(name, ()) for name in HOSTS}, {}, {})
+    made = with_rules(bare, groups, {"memory": 160 << 30, "cpu": 56})
+    return replace(made, groups={name: replace(group, resources=(
+        Resource("data", "zpool", (), (PoolName(name),)), Resource("zone", "zone", (), (ZoneName(name),)),
+        Resource("ip", "floating-ip", (), (Cidr(f"10.0.{1 + number // 250}.{1 + number % 250}/16"),))))
+        for number, (name, group) in enumerate(made.groups.items())})
+
+
+def empty(large):
+    draw = Random(2)
+    members = {name: Member(f"{draw.getrandbits(128):032x}", 1, f"{draw.getrandbits(32):08x}") for name in HOSTS}
+    return Ledger(1, 1, large.digest, members, format=formats.NEWEST)
+
+
+def running(large):
+    """All groups online, each pool known by its GUID."""
+    draw, ledger = Random(3), forecast.settled(large, empty(large))
+    return ledger.with_groups({
+        name: replace(entry, epoch=draw.randint(1, 40), known={f"pool {name}": str(draw.getrandbits(64))})
+        for name, entry in ledger.groups.items()})
+
+
+def without(ledger, hosts):
+    """The ledger at the moment when these hosts are given up."""
+    return ledger.with_groups({
+        name: moves.free(entry, f"{entry.owner} has been silent on all links for 2 s: its lease has run out")
+        for name, entry in ledger.groups.items() if entry.owner in hosts})

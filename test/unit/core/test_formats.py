@@ -1,0 +1,111 @@
+"""A cluster whose hosts run two versions: each reads what the other writes, and nobody says too much too early."""
+from dataclasses import fields, is_dataclass, replace
+from typing import Any, List, Mapping
+
+import pytest
+
+from sundog.core.ledger import effects, events, formats
+from sundog.core.ledger.effects import Effect, Stored
+from sundog.core.ledger.frames import Block, Blocks, GroupReport, Heartbeat, LedgerIs
+from sundog.core.ledger.ledger import STARTING, Failure, GroupEntry, Ledger, Member
+from sundog.link.codec import FrameError, pack, pack_body, unpack, unpack_body
+from unit.core.core_cell import NODES, Cell, of
+
+BALLOT = (4, "n1/a")
+LEDGER = Ledger(7, 1, "d1", {"n1": Member("b1", 100, "h1"), "n2": Member("b2", 100, "h2", False)},
+                {"web": GroupEntry(STARTING, "n1", 3, "b1", True, "n2 is off", failures=(Failure("n2", 1, "ip: down"),),
+                                   holds=("pool tank",))}, {"n1": "a", "n2": "b"}, carried_out=("n1:5",))
+BLOCK = Block("n1", BALLOT, BALLOT, LEDGER, 7, 12, 7, True, 12, 2.0, 2.0)
+BEAT = Heartbeat(9, 1.5, 7, "h1", (GroupReport("web", 3, "online"),), {"db": "no pool", "/format": "2"}, "d1",
+                 silent={"n2/lan": 1.5}, ballot=BALLOT)
+
+#: As the first release writes the values above (commit 686187b).
+OLD_LEDGER = (
+    '[7,1,"d1",{"n1":["b1",100,"h1",true],"n2":["b2",100,"h2",false]},{"web":["starting","n1",3,"b1",true,"n2 is off",'
+    '"online",null,[["n2",1,"ip: down"]],["pool tank"],false]},{"n1":"a","n2":"b"},{},{},"",["n1:5"]]')
+OLD_BLOCK = f'["n1",[4,"n1/a"],[4,"n1/a"],{OLD_LEDGER},7,12,7,true,12,2.0,2.0]'
+OLD_BEAT = ('j["Heartbeat",[9,1.5,7,"h1",[["web",3,"online",""]],{"db":"no pool","/format":"2"},"d1","",'
+            '{"n2/lan":1.5},[],[4,"n1/a"],0]]')
+
+
+@pytest.mark.parametrize("body, old", [
+    (BEAT, OLD_BEAT),
+    (LedgerIs(LEDGER, BALLOT), f'j["LedgerIs",[{OLD_LEDGER},[4,"n1/a"]]]'),
+    (Blocks(3, True, (BLOCK,), leader_age_s=0.5, life="b"), f'j["Blocks",[3,true,[{OLD_BLOCK}],false,0.0,0.5,"b"]]')])
+def test_both_versions_say_the_same_with_the_same_bytes(body: Any, old: str) -> None:
+    assert unpack_body(old.encode()) == body
+    assert pack_body(body) == old.encode()
+
+
+def test_a_vote_file_of_the_first_release_is_read_whole_and_written_as_it_was() -> None:
+    old = f'j[{{"n1":{OLD_BLOCK}}},[4,"n1/a"],{OLD_LEDGER},"a",100,""]'.encode()
+    stored = Stored({"n1": BLOCK}, BALLOT, LEDGER, "a", 100)
+    assert unpack(Stored, old) == stored and pack(stored) == old
+
+
+def test_what_was_added_travels_when_it_says_something_and_no_further_than_it_is_known() -> None:
+    entry = GroupEntry(known={"pool tank": "1234"})
+    ledger = Ledger(groups={"web": entry}, format=formats.SECOND)
+    assert unpack(Ledger, pack(ledger)) == ledger == ledger.allowed()
+    assert replace(ledger, format=formats.FIRST).allowed() == Ledger(groups={"web": GroupEntry()})
+    with pytest.raises(FrameError):
+        unpack(Ledger, pack(ledger)[:-1] + b",0]")
+
+
+@pytest.mark.parametrize("said, known", [({}, 1), (formats.SHOWN, formats.NEWEST), ({"/format": "odd"}, 1),
+                                         ({"/format": "²"}, 1), ({"/format": "17"}, 17)])
+def test_a_node_shows_what_it_knows_in_words_that_an_earlier_version_passes_over(
+        said: Mapping[str, str], known: int) -> None:
+    assert formats.shown(said) == known
+
+
+def is_of_the_first(value: Any) -> bool:
+    """Can the first release read it?"""
+    if is_dataclass(value):
+        return formats.reduced(value, formats.FIRST) is value \
+            and all(is_of_the_first(getattr(value, field.name)) for field in fields(value))
+    inner = value.values() if isinstance(value, Mapping) else value if isinstance(value, tuple) else ()
+    return all(map(is_of_the_first, inner))
+
+
+class Upgrade(Cell):
+    """Hosts in `old` run the first release."""
+
+    def __init__(self, *old: str) -> None:
+        self.old = set(old)
+        super().__init__()
+
+    def happen(self, name: str, event: events.Event) -> List[Effect]:
+        if isinstance(event, events.Heard) and isinstance(event.body, Heartbeat) and event.sender in self.old:
+            event = event._replace(body=replace(event.body, unfit={}))
+        return super().happen(name, event)
+
+
+def test_nothing_new_is_written_or_said_before_every_node_has_shown_that_it_knows_it() -> None:
+    cell = Upgrade("n3").settled()
+    cell.happen("n2", events.Requested("n2:1", "move", "web", "n2"))
+    cell.run(1.0)
+    said = [one for name in NODES for one in cell.done[name] if isinstance(one, (effects.Send, effects.Store))]
+    assert said and all(map(is_of_the_first, said))
+    cell.old.clear()
+    assert {node.ledger.format for node in cell.run(1.0).nodes.values()} == {formats.SECOND}
+
+
+def test_a_node_that_is_away_may_be_of_the_first_release() -> None:
+    cell = Upgrade("n3").settled()
+    del cell.nodes["n3"]
+    assert {node.ledger.format for node in cell.run(70.0).nodes.values()} == {formats.FIRST}
+    told = [one for name in cell.nodes for one in of(effects.Journal, cell.done[name]) if one.code == "FORMAT-WAITS"]
+    assert [one.text.partition(":")[0] for one in told] == ["n3"]
+
+
+def test_a_host_that_comes_back_with_the_first_release_is_told_why_it_is_not_admitted() -> None:
+    cell = Upgrade().settled()
+    stopped = cell.nodes.pop("n3")
+    assert stopped.ledger.format == formats.SECOND
+    cell.run(3.0).old.add("n3")
+    cell.done["n3"].clear()
+    cell.boot("n3")
+    told = [one.text for one in of(effects.Journal, cell.run(3.0).done["n3"]) if one.code == "REFUSED"]
+    assert "earlier version" in told[0] and "install" in told[0]
+    assert not cell.nodes["n1"].ledger.members["n3"].joined

@@ -1,0 +1,139 @@
+"""Stops that are not worth any price: the group goes on where it is when somebody uses it."""
+from dataclasses import replace
+from typing import List
+
+import pytest
+
+from sundog.config.model import Group
+from sundog.core.lead.holdups import Holdups
+from sundog.core.ledger import effects, events
+from sundog.core.ledger.effects import Deactivate, Journal
+from sundog.core.ledger.events import Deactivated, Requested
+from sundog.core.ledger.ledger import GroupEntry
+from unit.core.core_cell import CLUSTER, NODES, Cell, of
+
+ANN = "process 312 (sh) of ann sits in /tank"
+
+
+class Site(Cell):
+    """web is online on n1, and the ledger may say all that there is."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.settled()
+
+    def asks(self, op: str, node: str = "") -> "Site":
+        self.asked = f"n3:{op}{self.now}"
+        self.happen("n3", Requested(self.asked, op, "web", node))
+        return self
+
+    @property
+    def web(self) -> GroupEntry:
+        return self.nodes["n3"].ledger.groups["web"]
+
+    def stops(self, name: str = "n1") -> List[bool]:
+        """Whether they are gentle."""
+        return [one.gentle for one in of(Deactivate, self.done[name])]
+
+    def ends(self, ok: bool = False, kept: bool = False, reason: str = ANN) -> "Site":
+        self.happen("n1", Deactivated("web", 1, ok, "" if ok else reason, kept))
+        self.run(0.5)
+        return self
+
+
+@pytest.mark.parametrize("op", ["move", "offline"])
+def test_a_group_that_somebody_uses_goes_on_and_its_reason_names_him(op: str) -> None:
+    site = Site().asks(op)
+    assert site.stops() == [True] and site.web.state == "stopping"
+    site.ends(kept=True)
+    assert (site.web.state, site.web.wanted, site.web.owner, site.web.epoch) == ("online", "online", "n1", 1)
+    assert site.web.why == f"its stop was given up: {ANN}" and not site.web.gentle
+    assert site.run(2.0).stops() == [True]              # nobody tries again by himself
+    site.asks(op).ends(ok=True)
+    assert site.stops() == [True, True] and site.web.state == ("starting" if op == "move" else "offline")
+
+
+def test_svcadm_disable_of_a_group_costs_no_host_that_somebody_works_on() -> None:
+    site = Site()
+    site.happen("n1", events.OperatorDisabled("web"))
+    assert site.run(0.5).stops() == [True]
+    site.ends(kept=True)
+    assert (site.web.state, site.web.wanted) == ("online", "online") and ANN in site.web.why
+
+
+@pytest.mark.parametrize("op", ["leave", "leave-gently"])
+def test_a_group_whose_coordinator_ends_is_moved_by_no_operator(op: str) -> None:
+    assert Site().asks(op).web.why == "the coordinator of n1 ends"
+
+
+@pytest.mark.parametrize("op", ["move-anyway", "offline-anyway"])
+def test_who_insists_has_it_stopped_all_the_same(op: str) -> None:
+    assert Site().asks(op).stops() == [False]
+    site = Site().asks(op.partition("-")[0]).asks(op)
+    assert site.stops() == [True, False]
+    assert site.ends(kept=True).web.state == "stopping"         # that was the answer to the first order
+
+
+def test_what_has_stopped_may_start_again_while_a_gentle_stop_lasts_and_not_while_another_does() -> None:
+    for op, allowed in (("move", True), ("move-anyway", False)):
+        site = Site().asks(op)
+        answer = of(effects.AnswerPermit, site.happen("n1", events.PermitAsked(1, "web", "ip")))[0]
+        assert (answer.permit is not None) == allowed
+
+
+def test_a_daemon_that_starts_in_the_middle_stops_as_gently() -> None:
+    site = Site().asks("move")
+    site.done["n1"] = of(effects.Store, site.done["n1"])[-1:]
+    site.restart_daemon("n1", {"web": "online"})
+    assert site.run(2.0).stops() == [True]
+    assert site.ends(kept=True).web.state == "online"
+
+
+def test_a_gentle_stop_that_fails_ends_like_any_other() -> None:
+    site = Site().asks("move").ends(reason="the pool is suspended")
+    assert site.web.state == "stop-failed" and not site.web.gentle
+    assert "SELF-FENCING" in {one.code for one in of(Journal, site.done["n1"])}
+
+
+def test_a_failback_that_was_held_up_is_not_tried_again_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    groups = {"web": Group("web", ("n2", "n1"), CLUSTER.groups["web"].resources, "automatic")}
+    monkeypatch.setattr(Site, "cluster", replace(CLUSTER, groups=groups))
+    monkeypatch.setattr(Site, "settled", lambda site: site.run(1.0))
+    site = Site()
+    site.run(3.0)
+    site.happen("n2", events.Activated("web", 1, True))
+    site.asks("leave", "n1").happen("n2", Deactivated("web", 1, True))
+    site.run(0.5).happen("n1", events.Activated("web", 2, True))
+    site.run(25.0)
+    assert site.stops() == [True]
+    site.happen("n1", Deactivated("web", 2, False, ANN, True))
+    site.run(30.0)
+    assert site.stops() == [True] and site.web.owner == "n1" and ANN in site.web.why
+
+
+@pytest.mark.parametrize("op", ["move", "online"])
+def test_what_an_operator_puts_elsewhere_goes_home_when_that_node_has_been_away(
+        op: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    groups = {"web": Group("web", NODES, CLUSTER.groups["web"].resources, "automatic")}
+    monkeypatch.setattr(Site, "cluster", replace(CLUSTER, groups=groups))
+    site = Site()
+    if op == "online":
+        site.asks("offline").ends(ok=True)
+    site.asks(op, "n2").happen("n1", Deactivated("web", 1, True))
+    site.run(0.5).happen("n2", events.Activated("web", 2, True))
+    assert site.run(60.0).web.owner == "n2" and not site.stops("n2")
+    del site.nodes["n1"]
+    site.run(5.0)
+    site.boot("n1")
+    assert site.run(10.0).web.owner == "n2" and not site.stops("n2")
+    assert site.run(35.0).stops("n2") == [True]
+
+
+def test_pauses_grow_while_a_group_is_held_up_each_time() -> None:
+    holdups = Holdups()
+    holdups.note(0.0, ["web"])
+    assert holdups.waits(599.0, "web") and not holdups.waits(600.0, "web") and not holdups.waits(0.0, "db")
+    holdups.note(700.0, ["web"])
+    assert holdups.waits(1899.0, "web") and not holdups.waits(1900.0, "web")
+    holdups.note(9000.0, ["web"])
+    assert not holdups.waits(9600.0, "web")

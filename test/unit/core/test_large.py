@@ -1,0 +1,39 @@
+"""The ledger of 500 groups on 32 hosts fits into frames and into the slot of a vote disk."""
+from dataclasses import replace
+
+from sundog.core.group import recovery
+from sundog.core.ledger.frames import Block, LedgerIs, Write
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.place import forecast
+from sundog.link import parts
+from sundog.link.codec import BodyPacker, pack_body, unpack_body
+from sundog.link.partition.disk import SLOT, SlotDisk
+from unit.core import large
+
+
+def test_it_fits_after_every_group_has_failed_once_and_15_hosts_are_lost(tmp_path):
+    cluster, lost = large.cluster(), dict.fromkeys(large.HOSTS[:15], "it is not in the cluster now")
+    ledger = large.running(cluster)
+    assert {entry.state for entry in ledger.groups.values()} == {"online"}
+    ledger = forecast.settled(cluster, large.without(ledger, lost), lost)
+    ledger = replace(ledger, groups={
+        name: recovery.failed(entry, entry.owner, f"data: cannot import '{name}': one or more devices is unavailable")
+        for name, entry in ledger.groups.items()})
+    block = Block("n1", (9, "n1"), (9, "n1"), ledger, 9, 1)
+    (tmp_path / "disk").write_bytes(bytes(80 * SLOT))
+    disk = SlotDisk(str(tmp_path / "disk"), "large", large.HOSTS, "n1", bytes(32))
+    try:
+        assert disk.exchange(block) == (block,)
+    finally:
+        disk.close()
+    received = parts.Parts()
+    whole = [received.join(seq, part) for seq, part in enumerate(parts.cut(pack_body(Write(1, block))))][-1]
+    assert unpack_body(whole).block == block
+
+
+def test_a_ledger_is_packed_once_for_all_nodes_and_anew_when_anything_differs():
+    packer, one, two = BodyPacker(), Ledger(1), Ledger(2)
+    assert packer.pack(LedgerIs(one, (1, "n1"))) is packer.pack(LedgerIs(one, (1, "n1")))
+    for body in (LedgerIs(two, (1, "n1")), LedgerIs(two, (2, "n1")), Write(1, Block("n1", ledger=one)),
+                 Write(2, Block("n1", ledger=one))):
+        assert unpack_body(packer.pack(body)) == body

@@ -1,0 +1,62 @@
+"""Nodes that come and go: who is out, or was never in, begins no second cluster and keeps nothing that others take."""
+from dataclasses import replace
+from typing import Tuple
+
+import pytest
+
+from sundog.config.model import NodeSpec
+from sundog.core.lead import plan, requests
+from sundog.core.lead.draft import View
+from sundog.core.ledger import formats
+from sundog.core.ledger.frames import Ask, GroupReport, Heartbeat, Told
+from sundog.core.ledger.ledger import Ledger, Member
+from sundog.core.member.membership import Membership
+from sundog.core.vote.electorate import Present
+from unit.core.core_cell import CLUSTER, NODES
+
+LIVES = {"n1": "a", "n2": "a"}
+ALL = (*NODES, "n4")
+
+
+def told(ask: Ask, nodes: Tuple[str, ...] = NODES, now: float = 20.0, away: str = "", newest: int = formats.SECOND,
+         state: str = "stopped") -> Told:
+    """What the leader n1 answers. n1 and n2 vote; n3 says that web is in this `state` there, or is `away`."""
+    ledger = Ledger(1, 1, CLUSTER.digest, {node: Member("b1", 4096, f"h{node}", node != away) for node in NODES},
+                    voters=LIVES, format=newest)
+    peers = Membership(nodes, CLUSTER.timing.timeout_s)
+    for node in NODES:
+        if node != away:
+            reports = (GroupReport("web", 3, state),) if node == "n3" else ()
+            peers.heard(19.9, "lan", node, "b1")
+            peers.beat(node, "b1", 4096, Heartbeat(1, 19.9, 1, f"h{node}", reports, formats.SHOWN, CLUSTER.digest))
+    cluster = replace(CLUSTER, nodes={node: NodeSpec(node, (), int(node in LIVES)) for node in nodes})
+    view = View(now, "n1", cluster, peers, 10.0, 10.0)
+    return plan.make(view, ledger, {ask.ask: ("n1", ask)}, {}, Present(answering=LIVES)).answers[0][1]
+
+
+def asks(*nodes: str, names: Tuple[str, ...] = ("n1", "n2")) -> Ask:
+    """`nodes`: those of the new configuration, where they are others than before."""
+    return Ask("n1:1", requests.MEMBERS if nodes else requests.APPLY, "", ",".join(nodes), "new", names, CLUSTER.digest)
+
+
+@pytest.mark.parametrize("nodes, names, ok", [
+    (ALL, ("disk1",), False), (ALL, ("disk1", "n1"), True), (ALL, (), True), (NODES, ("disk1",), True)])
+def test_not_all_who_vote_are_replaced_while_a_node_has_yet_to_start_for_the_first_time(
+        nodes: Tuple[str, ...], names: Tuple[str, ...], ok: bool) -> None:
+    """It would find none that knows of a ledger, and begin a cluster with them."""
+    answer = told(asks(names=names), nodes)
+    assert (answer.ok, "second cluster" in answer.text) == (ok, not ok)
+
+
+def test_a_node_that_has_something_active_without_right_is_not_taken_out_while_it_is_heard() -> None:
+    answer = told(asks("n1", "n2"), state="online")
+    assert not answer.ok and "n3 cannot leave the cluster yet: web active there" in answer.text
+    assert told(asks("n1", "n2")).ok and told(asks("n1", "n2"), now=22.0, state="online").ok
+
+
+def test_no_node_comes_while_one_is_away_that_may_be_of_the_first_release_but_that_one_can_be_taken_out() -> None:
+    answer = told(asks(*ALL), away="n3", newest=formats.FIRST)
+    assert not answer.ok and answer.text.startswith("n3: not heard yet")
+    assert told(asks("n1", "n2"), away="n3", newest=formats.FIRST).ok
+    assert told(asks("n1", "n2", "n4"), away="n3", newest=formats.FIRST).ok
+    assert told(asks(*ALL), away="n3").ok

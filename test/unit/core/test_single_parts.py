@@ -1,0 +1,54 @@
+"""A suspended resource or monitor leads to nothing; a single host has no deadline but that of its own reset."""
+from dataclasses import replace
+
+import pytest
+
+from sundog.config.model import Group, Monitor, NodeSpec, Resource, Steps
+from sundog.core.lead import upkeep
+from sundog.core.ledger import effects, events
+from unit.core.core_cell import CLUSTER, NODES, of
+from unit.core.test_upkeep import Site
+
+
+class Shop(Site):
+    cluster = replace(CLUSTER, groups={"web": Group(
+        "web", NODES, (Resource("db", "exec", (), ()), Resource("log", "exec", (), ())),
+        monitors=(Monitor("sql", "tcp", (), "db"),))})
+
+
+class Single(Site):
+    cluster = replace(CLUSTER, single=True, nodes={"n1": NodeSpec("n1", ())}, groups={"web": Group(
+        "web", ("n1",), (Resource("db", "exec", (), (), steps=Steps(restarts=0, final="reset-host")),))})
+
+    def boot(self, name):
+        if name == "n1":
+            super().boot(name)
+
+
+@pytest.mark.parametrize("part", ["web.db", "web.sql"])
+def test_only_what_is_suspended_waits_for_its_recovery(part):
+    cell = Shop().run(4.0)
+    assert cell.ask(upkeep.SUSPEND, part)[0] and not cell.ask(upkeep.SUSPEND, "web.absent")[0]
+    cell.happen("n1", events.ResourceIll("web", "db", "monitor sql: refused", "move"))
+    cell.happen("n1", events.ResourceIll("web", "log", "gone", "restart"))
+    cell.happen("n1", events.Restarted("web", cell.entry().epoch, "log", True))
+    assert cell.run(3.0).owners == ["web online n1"]
+    assert [one.resource for one in of(effects.Restart, cell.done["n1"])] == ["log"]
+    cell.ask(upkeep.RESUME, part)
+    assert cell.run(3.0).owners == ["web online n2"]
+
+
+def test_a_group_with_a_suspended_resource_still_fails_over():
+    cell = Shop().run(4.0)
+    cell.ask(upkeep.SUSPEND, "web.db")
+    assert cell.dies("n1").owners == ["web online n2"]
+
+
+def test_a_single_host_outlives_a_long_stall_and_resets_only_as_its_final_action():
+    cell = Single().run(4.0)
+    cell.now += 600
+    cell.happen("n1", events.ClockJumped(600))
+    cell.run(4.0)
+    assert {one.at for one in of(effects.SetDeadline, cell.done["n1"])} == {None, float("inf")} and not cell.stopped
+    cell.happen("n1", events.ResourceIll("web", "db", "hung", "restart"))
+    assert of(effects.SetDeadline, cell.run(1.0).done["n1"])[-1].at <= cell.now

@@ -1,0 +1,158 @@
+"""Maintenance: a drained host is emptied and stays empty; what is suspended runs on, and nothing is done about it."""
+from dataclasses import replace
+from typing import List, Tuple
+
+from sundog.config.model import Group, Resource
+from sundog.core.lead import upkeep
+from sundog.core.ledger import effects, events, formats, whys
+from sundog.core.ledger.effects import Effect
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
+from sundog.core.ledger.upkeep import Upkeep
+from sundog.link.codec import pack, unpack
+from unit.core.core_cell import CLUSTER, NODES, Cell, of
+
+PATCHING = Upkeep("patching", "ann on n1", 1000, 2000)
+
+
+def group(name: str, size: int) -> Group:
+    return Group(name, NODES, tuple(Resource(f"ip{number}", "floating-ip", (), ()) for number in range(size)))
+
+
+class Site(Cell):
+    """Three groups of other sizes, all of which start on n1; starts and stops succeed at once."""
+    cluster = replace(CLUSTER, groups={one.name: one for one in (group("big", 3), group("web", 1), group("mid", 2))})
+
+    def __init__(self) -> None:
+        self.count = 0
+        self.stopped: List[str] = []
+        super().__init__()
+
+    def happen(self, name: str, event: events.Event) -> List[Effect]:
+        wanted = super().happen(name, event)
+        for start in of(effects.Activate, wanted):
+            self.happen(name, events.Activated(start.group, start.permit.epoch, True))
+        for stop in of(effects.Deactivate, wanted):
+            self.stopped.append(stop.group)
+            self.happen(name, events.Deactivated(stop.group, stop.epoch, True))
+        return wanted
+
+    def ask(self, op: str, group: str = "", node: str = "", entry: Upkeep = PATCHING,
+            digest: str = "") -> Tuple[bool, str]:
+        self.count += 1
+        ask = f"n2:{self.count}"
+        words = upkeep.words(entry) if op == upkeep.SUSPEND else ()
+        self.happen("n2", events.Requested(ask, op, group, node, digest, words))
+        self.run(0.5)
+        answer = next(one for one in of(effects.AnswerRequest, self.done["n2"]) if one.ask == ask)
+        return answer.ok, answer.text
+
+    def entry(self, group: str = "web") -> GroupEntry:
+        return self.nodes["n2"].ledger.groups[group]
+
+    @property
+    def owners(self) -> List[str]:
+        return [f"{name} {entry.state} {entry.owner}" for name, entry in sorted(self.nodes["n2"].ledger.groups.items())]
+
+    def dies(self, name: str) -> "Site":
+        del self.nodes[name]
+        self.run(6.0)
+        return self
+
+    def codes(self) -> List[str]:
+        return [one.code for name in NODES for one in of(effects.Journal, self.done[name])]
+
+
+def site() -> Site:
+    cell = Site()
+    cell.run(4.0)
+    assert cell.owners == ["big online n1", "mid online n1", "web online n1"]
+    return cell
+
+
+def test_a_drained_node_is_emptied_the_largest_group_last_and_stays_so_until_it_is_resumed() -> None:
+    cell = site()
+    assert cell.ask(upkeep.SUSPEND, node="n1") == (True, "node n1 is drained: patching (ann on n1)")
+    cell.run(5.0)
+    assert cell.owners == ["big online n2", "mid online n2", "web online n2"]
+    assert cell.stopped == ["web", "mid", "big"]
+    assert cell.entry().why == "an operator drained n1: patching (ann on n1)" and whys.by_operator(cell.entry().why)
+    cell.dies("n1").boot("n1")
+    cell.run(3.0)
+    assert cell.ask("move", "web", "n1")[0] is False
+    cell.dies("n3")                                     # n1 and n2 are left, and n2 has all of it
+    assert [entry.owner for entry in cell.nodes["n2"].ledger.groups.values()] == ["n2"] * 3
+    assert cell.ask(upkeep.RESUME, node="n1") == (True, "node n1 is in service again")
+    assert cell.ask("move", "web", "n1")[0]
+
+
+def test_what_no_other_node_takes_goes_on_where_it_is_while_its_host_is_drained() -> None:
+    cell = site()
+    for name in ("n2", "n3"):
+        cell.happen(name, events.Preflight({"web": "no pool"}))
+    cell.ask(upkeep.SUSPEND, node="n1")
+    cell.run(5.0)
+    assert cell.owners == ["big online n2", "mid online n2", "web online n1"]
+
+
+def test_a_suspended_group_whose_owner_dies_stays_down_says_so_and_starts_when_it_is_resumed() -> None:
+    cell = site()
+    assert cell.ask(upkeep.SUSPEND, "web")[0]
+    cell.dies("n1")
+    assert cell.owners == ["big online n2", "mid online n2", "web offline n1"]
+    assert cell.entry().why == f"{whys.NOWHERE}it is suspended: patching (ann on n1)"
+    assert cell.codes().count("SUSPENDED-DOWN") == 1
+    cell.ask(upkeep.RESUME, "web")
+    assert cell.run(1.0) and cell.entry().owner == "n2" and cell.entry().state == ONLINE
+
+
+def test_with_fail_over_a_dead_owner_is_taken_over_all_the_same() -> None:
+    cell = site()
+    cell.ask(upkeep.SUSPEND, entry=replace(PATCHING, fails_over=True))
+    cell.dies("n1")
+    assert cell.owners == ["big online n2", "mid online n2", "web online n2"]
+
+
+def test_nothing_that_is_ill_restarts_or_moves_while_the_cluster_is_suspended() -> None:
+    cell = site()
+    cell.ask(upkeep.SUSPEND)
+    cell.happen("n1", events.ResourceIll("web", "ip0", "no answer", events.RESTART))
+    cell.happen("n1", events.ResourceIll("mid", "ip0", "no answer", events.MOVE))
+    cell.run(5.0)
+    assert "RESOURCE-ILL" in cell.codes() and "RESTARTING" not in cell.codes() and not cell.stopped
+    cell.ask(upkeep.RESUME)
+    cell.run(3.0)
+    assert "RESTARTING" in cell.codes() and cell.stopped == ["mid"]
+
+
+def test_a_host_that_is_shut_down_meanwhile_stops_its_groups_and_none_starts_elsewhere() -> None:
+    cell = site()
+    cell.ask(upkeep.SUSPEND)
+    assert cell.ask("leave", "web")[0]
+    assert (cell.run(2.0) and cell.entry().state, cell.entry().wanted) == (OFFLINE, ONLINE)
+
+
+def test_nothing_is_suspended_in_the_middle_of_a_move() -> None:
+    cell = site()
+    cell.happen("n1", events.Requested("n1:9", "move", "web", "n2"))
+    moving = replace(cell.entry(), state="stopping", target="n2")
+    ledger = cell.nodes["n2"].ledger.with_group("web", moving)
+    said = upkeep.carry_out(upkeep.Ask("x", upkeep.SUSPEND, voters=upkeep.words(PATCHING)), cell.cluster, ledger,
+                            upkeep.placement.Nodes())
+    assert not said.ok and said.text.startswith("web: on its way") and said.ledger is ledger
+
+
+def test_the_end_of_one_suspension_does_not_end_the_next() -> None:
+    cell = site()
+    cell.ask(upkeep.SUSPEND)
+    cell.ask(upkeep.SUSPEND, entry=replace(PATCHING, until=3000))
+    assert cell.ask(upkeep.RESUME, digest="2000") == (True, "the cluster is not in maintenance")
+    assert cell.nodes["n2"].ledger.upkeep
+    assert cell.ask(upkeep.RESUME, digest="3000") == (True, "the cluster is in service again")
+
+
+def test_the_ledger_travels_with_it_and_no_host_of_the_first_release_is_asked_to_read_it() -> None:
+    ledger = Ledger(format=formats.SECOND, upkeep={"node n1": PATCHING})
+    assert unpack(Ledger, pack(ledger)) == ledger
+    said = upkeep.carry_out(upkeep.Ask("x", upkeep.SUSPEND, voters=upkeep.words(PATCHING)), CLUSTER, Ledger(),
+                            upkeep.placement.Nodes())
+    assert not said.ok and said.ledger.upkeep == {}

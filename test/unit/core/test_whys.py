@@ -1,0 +1,70 @@
+"""The reason that the ledger gives is the one of the present state, never one of an earlier."""
+from typing import Tuple
+
+import pytest
+
+from sundog.core.ledger import whys
+from sundog.core.ledger.events import Activated, Deactivated, Preflight, Requested
+from sundog.core.ledger.ledger import GroupEntry, shortened
+from unit.core.core_cell import NODES, Cell
+
+
+class Site(Cell):
+    """web is online on n1; `asks` for one thing after the other, each carried out."""
+
+    def asks(self, *ops: str) -> "Site":
+        for op in ops:
+            name, _, node = op.partition(" ")
+            self.happen("n3", Requested(f"n3:{self.now}", name, "web", node))
+            self.run(0.5).through()
+        return self
+
+    def through(self) -> None:
+        for _ in range(2):
+            for name in NODES:
+                entry = self.web
+                if entry.owner == name and entry.state == "stopping":
+                    self.happen(name, Deactivated("web", entry.epoch, True))
+                    self.run(0.3)
+                if self.web.owner == name and self.web.state == "starting":
+                    self.happen(name, Activated("web", self.web.epoch, True))
+                    self.run(0.3)
+
+    @property
+    def web(self) -> GroupEntry:
+        return self.nodes["n3"].ledger.groups["web"]
+
+
+@pytest.mark.parametrize("ops, state, why", [
+    ((), "online", "first start"),
+    (("offline",), "offline", "an operator took it offline"),
+    (("offline", "online"), "online", "an operator asked for it"),
+    (("move n2",), "online", "an operator moved it from n1"),
+    (("leave",), "online", "the coordinator of n1 ends"),
+    (("leave-gently",), "online", "the coordinator of n1 ends")])
+def test_every_state_has_its_own_reason(ops: Tuple[str, ...], state: str, why: str) -> None:
+    site = Site().settled()
+    site.asks(*ops)
+    assert (site.web.state, site.web.why) == (state, why)
+
+
+def test_what_kept_a_group_from_starting_is_forgotten_when_it_starts() -> None:
+    site = Site().run(0.1)
+    for name in NODES:
+        site.happen(name, Preflight({"web": "the pool's disks are not there"}))
+    assert site.run(4.0).web.why == "no node can run it: n1, n2, n3: the pool's disks are not there"
+    site.happen("n2", Preflight({}))
+    site.run(0.5).through()
+    assert (site.web.state, site.web.why) == ("online", "n2 can run it now")
+
+
+def test_a_stop_that_has_worked_at_last_is_not_said_to_fail() -> None:
+    entry = GroupEntry("stop-failed", "n1", why=whys.does_not_stop("n1", "the pool is busy", resets=True))
+    assert entry.why == "it does not stop on n1, which resets itself: the pool is busy"
+    assert whys.after_stop(entry) == "it has stopped on n1, which had failed at first"
+
+
+def test_a_long_reason_keeps_its_end_where_commands_say_what_is_wrong() -> None:
+    text = "db: the command /opt/db/bin/start --with " + "x" * 400 + " ended with status 1: no space left on /var"
+    assert len(shortened(text)) == 300
+    assert shortened(text).startswith("db: the command") and shortened(text).endswith("no space left on /var")
