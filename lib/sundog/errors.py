@@ -30,3 +30,10 @@ class ConfigProblem(SundogError):
 
 class NotPermitted(SundogError):
     """The cluster has not given this node the right to start the group (SMF exit status 95)."""
+
+
+class NoThread(SundogError):
+    """This host cannot start another thread."""
+
+    def __init__(self, error: RuntimeError) -> None:
+        super().__init__("no thread can be started", "prstat -s rss and swap -s tell what fills this host", str(error))

@@ -1,8 +1,10 @@
 """What is different between two configurations, told apart by what can change while the cluster runs."""
 from dataclasses import dataclass, replace
-from typing import Mapping, Tuple
+from typing import Dict, Mapping, Tuple, Union
 
-from sundog.config.model import Cluster, Group, NodeSpec
+from sundog.config.model import Cluster, DiskLink, Group, LanLink, Monitor, Rules, SerialLink, Steps, Watch
+
+Link = Union[LanLink, Monitor, SerialLink, DiskLink]
 
 
 @dataclass(frozen=True)
@@ -11,13 +13,22 @@ class Diff:
     added: Tuple[str, ...]
     removed: Tuple[str, ...]
     changed: Tuple[str, ...]            # resources, their parameters or the files they name
-    preference: Tuple[str, ...]         # only nodes, their order, or failback: nothing to stop for
+    preference: Tuple[str, ...]         # only where it runs: nothing to stop for
     live: Tuple[str, ...]               # sections besides groups that take effect at once
     fixed: Tuple[str, ...]              # sections that cannot change while the cluster runs, in this version
+    coming: Tuple[str, ...] = ()        # nodes
+    going: Tuple[str, ...] = ()
+    extended: Tuple[str, ...] = ()      # of `changed`: resources are added, and the others stay as they are
+
+    @property
+    def heartbeats(self) -> Tuple[str, ...]:
+        """Those of `live` on which it depends whether hosts hear each other."""
+        return tuple(section for section in self.live if section in ("timing", "nodes", "links"))
 
     def __str__(self) -> str:
         parts = (("added", self.added), ("removed", self.removed), ("changed", self.changed),
-                 ("placed differently", self.preference), ("settings", self.live + self.fixed))
+                 ("placed differently", self.preference), ("nodes added", self.coming), ("nodes taken out", self.going),
+                 ("settings", self.live + self.fixed))
         return "; ".join(f"{what}: {', '.join(names)}" for what, names in parts if names) or "nothing changed"
 
 
@@ -27,28 +38,67 @@ def diff(old: Cluster, new: Cluster) -> Diff:
     same_work = {name for name in both if work(old, old.groups[name]) == work(new, new.groups[name])}
     fixed = {
         "cluster": old.name != new.name,
+        "mode": old.single != new.single,
         "key_file": old.key_file != new.key_file,
-        "timing": old.timing != new.timing,
-        "nodes": _without_votes(old) != _without_votes(new),
-        "links": old.links != new.links,
     }
-    live = {"votes": old.nodes != new.nodes and not fixed["nodes"],
+    heartbeats = {
+        "timing": old.timing != new.timing,
+        "nodes": any(replace(node, votes=0) != replace(new.nodes[name], votes=0) for name, node in old.nodes.items()
+                     if name in new.nodes),
+        "links": _links(old, new) != _links(new, old),
+    }
+    live = {"votes": any(node.votes != new.nodes[name].votes for name, node in old.nodes.items() if name in new.nodes),
+            "capacity": any(node.capacity != new.nodes.get(name, node).capacity for name, node in old.nodes.items()),
             "quorum": (old.holders, old.arbiter) != (new.holders, new.arbiter),
             "on_double_owner": old.on_double_owner != new.on_double_owner,
-            "recovery": old.recovery != new.recovery, "protection": old.protection != new.protection,
-            "networks": old.networks != new.networks, "fence": old.fence != new.fence}
+            "recovery": old.recovery != new.recovery,
+            "watch": any(_looked_after(old.groups[name]).get(resource, care) != care
+                         for name in both for resource, care in _looked_after(new.groups[name]).items()),
+            "monitors": old.monitors != new.monitors or {name: _monitors(old.groups[name]) for name in both}
+            != {name: _monitors(new.groups[name]) for name in both},
+            "protection": old.protection != new.protection,
+            "cluster_links": old.cluster_links != new.cluster_links,
+            "alerts": old.alerts != new.alerts, "networks": old.networks != new.networks,
+            "fence": old.fence != new.fence}
     return Diff(
         added=tuple(name for name in new.groups if name not in old.groups),
         removed=tuple(name for name in old.groups if name not in new.groups),
         changed=tuple(name for name in both if name not in same_work),
+        extended=tuple(name for name in both if name not in same_work and _only_adds(old, new, name)),
         preference=tuple(name for name in both
                          if name in same_work and placing(old.groups[name]) != placing(new.groups[name])),
-        live=tuple(section for section, differs in live.items() if differs),
-        fixed=tuple(section for section, differs in fixed.items() if differs))
+        live=tuple(section for section, differs in {**heartbeats, **live}.items() if differs),
+        fixed=tuple(section for section, differs in fixed.items() if differs),
+        coming=tuple(name for name in new.nodes if name not in old.nodes),
+        going=tuple(name for name in old.nodes if name not in new.nodes))
 
 
-def _without_votes(cluster: Cluster) -> Mapping[str, NodeSpec]:
-    return {name: replace(node, votes=0) for name, node in cluster.nodes.items()}
+def _only_adds(old: Cluster, new: Cluster, name: str) -> bool:
+    before, after = old.groups[name], new.groups[name]
+    known = {one.name for one in before.resources}
+    kept = replace(after, resources=tuple(one for one in after.resources if one.name in known))
+    return work(old, before) == work(new, kept)
+
+
+def _looked_after(group: Group) -> Mapping[str, Tuple[Watch, Steps]]:
+    return {one.name: (one.watch, one.steps) for one in group.resources}
+
+
+def _monitors(group: Group) -> Mapping[str, Monitor]:
+    return {one.name: one for one in group.monitors}
+
+
+def _links(cluster: Cluster, other: Cluster) -> Mapping[str, Link]:
+    """The links without what concerns only nodes that the other configuration does not have."""
+    found: Dict[str, Link] = {}
+    for name, link in cluster.links.items():
+        if not isinstance(link, LanLink):
+            devices = {node: device for node, device in link.devices.items() if node in other.nodes}
+            if isinstance(link, SerialLink) and len(devices) < len(link.devices):
+                continue
+            link = replace(link, devices=devices)
+        found[name] = link
+    return found
 
 
 def work(cluster: Cluster, group: Group) -> Tuple[Group, Mapping[str, str]]:
@@ -59,5 +109,5 @@ def work(cluster: Cluster, group: Group) -> Tuple[Group, Mapping[str, str]]:
     return replace(group, nodes=(), failback="", resources=resources), files
 
 
-def placing(group: Group) -> Tuple[Tuple[str, ...], str]:
-    return group.nodes, group.failback
+def placing(group: Group) -> Tuple[Tuple[str, ...], str, Rules]:
+    return group.nodes, group.failback, group.rules

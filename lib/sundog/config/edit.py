@@ -1,10 +1,10 @@
-"""Add or take out a vote holder in the text of a configuration; every other character of it stays as it is.
+"""Add or take out a node, or a vote holder, in the text of a configuration; every other character stays as it is.
 
 The text is one that config.load reads without errors. What comes out is read again by the caller before it is used.
 """
 from typing import List, Optional, Tuple
 
-from yaml.nodes import MappingNode, Node
+from yaml.nodes import MappingNode, Node, SequenceNode
 
 from sundog.config.tree import compose
 from sundog.errors import ConfigProblem
@@ -41,6 +41,99 @@ def without_holder(text: str, name: str) -> str:
     if len(holders[1].value) == 1:
         return _replace(text, holders, "holders: {}")
     return _without(text, _mapping(holders[1]), pair)
+
+
+def with_node(text: str, name: str, spec: str, remark: str = "") -> str:
+    """The text with a node `name`; `spec` is its value in YAML's flow style, `remark` a comment where there is room."""
+    nodes = _child(_root(text), "nodes")
+    if nodes is None or not _filled(nodes[1]):
+        raise CannotEdit("the configuration has no nodes", "write the section nodes by hand")
+    place = _mapping(nodes[1])
+    return _insert(text, place, f"{name}: {spec}" + (f"    # {remark}" if remark and not place.flow_style else ""))
+
+
+def without_work(text: str, name: str) -> str:
+    """The text in which the node `name` has no vote, and runs no group that another node can run."""
+    text = _out_of_groups(text, name)
+    node = _node(text, name)
+    votes = _child(node[1], "votes")
+    return _insert(text, _mapping(node[1]), "votes: 0") if votes is None else _replace(text, votes, "votes: 0")
+
+
+def without_node(text: str, name: str) -> str:
+    """The text without the node `name`: its fence devices, its lines, its paths to shared disks. Raises CannotEdit."""
+    _node(text, name)
+    text = _out_of_groups(text, name)
+    for path in _places(_root(text)):
+        place = _at(text, path)
+        if place is not None and isinstance(place[1], MappingNode) and _is_line_of(place[1], name):
+            parent = _at(text, path[:-1])
+            assert parent is not None
+            text = _drop(text, parent, path[-1])
+        elif place is not None and _child(place[1], name) is not None:
+            text = _drop(text, place, name)
+    return text
+
+
+def _places(root: Node) -> List[Tuple[str, ...]]:
+    """Where a configuration has something for each node; serial lines as a whole."""
+    links, quorum = _child(root, "links"), _child(root, "quorum")
+    holders = _child(quorum[1], "holders") if quorum is not None else None
+    found: List[Tuple[str, ...]] = [("fence",), ("protection", "watchdog", "addresses")]
+    for path, section in ((("links",), links), (("quorum", "holders"), holders)):
+        for key, _ in section[1].value if section is not None and _filled(section[1]) else ():
+            found += [(*path, key.value), (*path, key.value, "devices")]
+    return [*found, ("nodes",)]
+
+
+def _is_line_of(link: Node, name: str) -> bool:
+    """Is it a serial line with an end at this node?"""
+    kind, ends = _child(link, "type"), _child(link, "nodes")
+    return kind is not None and kind[1].value == "serial" and ends is not None and isinstance(ends[1], SequenceNode) \
+        and any(end.value == name for end in ends[1].value)
+
+
+def _at(text: str, path: Tuple[str, ...]) -> Optional[Pair]:
+    node, pair = _root(text), None
+    for key in path:
+        pair = _child(node, key)
+        if pair is None:
+            return None
+        node = pair[1]
+    return pair
+
+
+def _node(text: str, name: str) -> Pair:
+    found = _at(text, ("nodes", name))
+    if found is None:
+        raise CannotEdit(f"there is no node {name} in the configuration", "sundog node list")
+    return found
+
+
+def _drop(text: str, parent: Pair, name: str) -> str:
+    pair = _child(parent[1], name)
+    assert pair is not None
+    return _replace(text, parent, f"{parent[0].value}: {{}}") if len(parent[1].value) == 1 \
+        else _without(text, _mapping(parent[1]), pair)
+
+
+def _out_of_groups(text: str, name: str) -> str:
+    """The text in which no group that has other nodes has this one."""
+    groups = _child(_root(text), "groups")
+    for key, _ in groups[1].value if groups is not None and _filled(groups[1]) else ():
+        nodes = _at(text, ("groups", key.value, "nodes"))
+        items = nodes[1].value if nodes is not None and isinstance(nodes[1], SequenceNode) else []
+        place = next((place for place, one in enumerate(items) if one.value == name), None)
+        if nodes is None or place is None or len(items) == 1:
+            continue
+        begin, end = items[place].start_mark.index, items[place].end_mark.index
+        if not getattr(nodes[1], "flow_style", True):
+            text = text[:text.rfind("\n", 0, begin) + 1] + text[_line_end(text, end):]
+        elif place + 1 < len(items):
+            text = text[:begin] + text[items[place + 1].start_mark.index:]
+        else:
+            text = text[:items[place - 1].end_mark.index] + text[end:]
+    return text
 
 
 def _root(text: str) -> Node:

@@ -4,7 +4,7 @@ Each is a str, kept as it was written, made by `parse`, which raises BadValue wi
 Parameters classes of resource types annotate their fields with them. SMF methods import this page at every start of a
 resource: it imports nothing but the errors, and what one kind alone needs it imports when that kind is parsed.
 """
-from typing import ClassVar, Tuple, Type, TypeVar
+from typing import ClassVar, Sequence, Tuple, Type, TypeVar
 
 from sundog.errors import ConfigProblem
 
@@ -33,14 +33,23 @@ class Field(str):
     example: ClassVar[str] = "text"
     #: What only one resource of the whole cluster may hold ("pool", "zone", "address"); empty: anybody may name it.
     exclusive: ClassVar[str] = ""
+    #: Two hosts that write to it at once destroy what is on it.
+    fragile: ClassVar[bool] = False
+    #: Clients that ask for it too early are turned away, so that an address of its group needs it.
+    before_address: ClassVar[bool] = False
 
     @classmethod
     def parse(cls: Type[F], text: str) -> F:
         """`text` as this kind. Raises BadValue."""
         wrong = cls.objection(text)
         if wrong:
-            raise BadValue(f"{quoted(text)} is not {cls.kind}: {wrong}", remedy=f"write {cls.hint()}")
+            raise BadValue(f"{cls.told(text)} is not {cls.kind}: {wrong}", remedy=f"write {cls.hint()}")
         return cls(text)
+
+    @classmethod
+    def told(cls, text: str) -> str:
+        """`text` as an error names it."""
+        return quoted(text)
 
     @classmethod
     def objection(cls, text: str) -> str:
@@ -161,6 +170,7 @@ class PoolName(Field):
     kind = "a pool's name"
     example = "shopweb"
     exclusive = "pool"
+    fragile = True
 
     @classmethod
     def objection(cls, text: str) -> str:
@@ -219,7 +229,10 @@ class RawPartition(AbsPath):
 
 
 class FileName(Field):
-    """A file that travels with the configuration: its path beside cluster.yaml, downwards only."""
+    """A file that travels with the configuration: its path beside cluster.yaml, downwards only.
+
+    A class of files of one kind may have `remarks(text)`: what an operator should know of one, and what to do.
+    """
     kind = "a file beside the configuration"
     example = "zones/web1.cfg"
 
@@ -233,6 +246,10 @@ class FileName(Field):
         if text in ("cluster.yaml", "key"):
             return "the cluster keeps a file of its own by that name in /etc/sundog"
         return strangers(text, "-_./+@")
+
+    @classmethod
+    def remarks(cls, text: str) -> Sequence[Tuple[str, str]]:
+        return ()
 
 
 class Fmri(Field):
@@ -257,6 +274,12 @@ class Command(Field):
     """A command line as /sbin/sh -c takes it; its first word is looked up nowhere."""
     kind = "a command"
     example = "/opt/app/bin/start --port 80, beginning with an absolute path"
+
+    @classmethod
+    def told(cls, text: str) -> str:
+        """Only what it begins with: the rest may be secret."""
+        first, *rest = text.split(None, 1) or [""]
+        return quoted(first + (" …" if rest else ""))
 
     @classmethod
     def objection(cls, text: str) -> str:
@@ -295,10 +318,17 @@ class Quantity(Field):
 
 
 class Duration(Quantity):
-    """A duration; `seconds` is its length."""
+    """A duration; `seconds` is its length. A subclass gives its bounds, which its example names."""
     kind = "a duration"
     example = "500ms, 2s, 5m, 1h or 1d"
     units = tuple(SECONDS)
+    least_s: ClassVar[float] = 0.0
+    most_s: ClassVar[float] = float("inf")
+
+    @classmethod
+    def objection(cls, text: str) -> str:
+        wrong = super().objection(text)
+        return wrong or ("" if cls.least_s <= cls(text).seconds <= cls.most_s else "it is out of bounds")
 
     @property
     def seconds(self) -> float:

@@ -1,16 +1,26 @@
 """Put a configuration and the files that it names on this host. Every file is whole at any time, old or new.
 
+What travels has a folder of its own, `files`, where resources read it. It also stands beside cluster.yaml, to be edited
+there, but takes the place of nothing else there: a host's own files, such as its secrets, may have the same name.
+
 A crash between two of them leaves a mixture; its digest is neither the old nor the new one, so the cluster sees it.
 """
+import contextlib
 import os
 from pathlib import PurePosixPath
-from typing import Dict, Iterable, Mapping
+from typing import Dict, Iterable, Mapping, Optional, Sequence
 
 from sundog.errors import ConfigProblem, SundogError
 
 DIRECTORY = "/etc/sundog"
 FILE = "cluster.yaml"
+TRAVELLING = "files"
+BEFORE = "before"                       # the directory below etc with the configuration before the one in force
+ASIDE = "edited"                        # that which edited files are put into
 BESIDE = ".new"
+#: Names the files that are not beside cluster.yaml. No file that travels may have such a name.
+_APART = f"{TRAVELLING}/apart~"
+PRIVATE = 0o600                         # commands and zones' files may say what is nobody else's business
 
 
 def install(source: str, files: Mapping[str, str], directory: str = DIRECTORY) -> str:
@@ -18,18 +28,72 @@ def install(source: str, files: Mapping[str, str], directory: str = DIRECTORY) -
 
     Raises ConfigProblem for a name that leads out of the directory, SundogError.
     """
-    texts: Dict[str, str] = {place(directory, name): text for name, text in files.items()}
-    texts[os.path.join(directory, FILE)] = source
+    texts = places(source, files, directory)
     try:
         for path, text in texts.items():
             os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)
-            write(beside(path), text.encode(), 0o644)
+            write(beside(path), text.encode(), PRIVATE)
         for path in texts:
             put_in_place(path)
     except OSError as error:
         discard(texts)
-        raise SundogError(f"{error.filename}: {error.strerror}", f"run it as root; is {directory} writable?") from error
+        remedy = f"run it as root, and {to_look_at(directory)}"
+        raise SundogError(f"{error.filename}: {error.strerror}", remedy) from error
     return os.path.join(directory, FILE)
+
+
+def places(source: str, files: Mapping[str, str], directory: str) -> Dict[str, str]:
+    """What a configuration writes below `directory`: path -> text, cluster.yaml last. Raises ConfigProblem."""
+    apart = [name for name, text in files.items() if not _is_free(directory, name, text)]
+    texts: Dict[str, str] = {place(directory, name): text for name, text in files.items() if name not in apart}
+    texts.update((place(directory, f"{TRAVELLING}/{name}"), text) for name, text in files.items())
+    if apart or _apart(directory):
+        texts[os.path.join(directory, _APART)] = "\n".join(apart)
+    texts[os.path.join(directory, FILE)] = source
+    return texts
+
+
+def _is_free(directory: str, name: str, text: str) -> bool:
+    """Is there nothing beside cluster.yaml by that name but the file that has travelled, as it was or will be?"""
+    path, travelled = place(directory, name), place(directory, f"{TRAVELLING}/{name}")
+    there = _bytes(path)
+    return not os.path.lexists(path) or there is not None and there in (text.encode(), _bytes(travelled))
+
+
+def _bytes(path: str) -> Optional[bytes]:
+    with contextlib.suppress(OSError), open(path, "rb") as file:
+        return file.read()
+    return None
+
+
+def _apart(directory: str) -> Sequence[str]:
+    """Names of files that travel and are in the folder alone."""
+    return (_bytes(os.path.join(directory, _APART)) or b"").decode().splitlines()
+
+
+def named(directory: str, name: str) -> str:
+    """The path of what a cluster.yaml in `directory` names: beside it, or where that is another file, in the folder."""
+    path, travelled = os.path.join(directory, name), os.path.join(directory, TRAVELLING, name)
+    return travelled if name in _apart(directory) or not os.path.lexists(path) and os.path.exists(travelled) else path
+
+
+def hidden(directory: str, names: Iterable[str]) -> Sequence[str]:
+    """Those that have another file of the same name beside cluster.yaml, which does not count."""
+    return [name for name in names if name in _apart(directory) and _bytes(os.path.join(directory, name)) not in
+            (None, _bytes(os.path.join(directory, TRAVELLING, name)))]
+
+
+def keep_private(directory: str, names: Iterable[str]) -> None:
+    """Earlier versions let every user of the host read a configuration, also the one before and one that was edited.
+
+    `names`: of the files that travel with the one in force.
+    """
+    below = [os.path.join(folder, file) for top in (TRAVELLING, BEFORE, ASIDE)
+             for folder, _, files in os.walk(os.path.join(directory, top)) for file in files]
+    for path in (os.path.join(directory, FILE), *(named(directory, name) for name in names), *below):
+        with contextlib.suppress(OSError):
+            if os.stat(path).st_mode & 0o077:
+                os.chmod(path, PRIVATE)
 
 
 def place(directory: str, name: str) -> str:

@@ -9,7 +9,7 @@ from typing import Any, ClassVar, Mapping, Optional, Tuple, Union
 
 @dataclass(frozen=True)
 class Timing:
-    """Everything is derived from `timeout_s` (L): docs/architecture.md, Safety."""
+    """Everything is derived from `timeout_s` (L): docs/developer/timing.md."""
     timeout_s: float = 2.0
 
     @property
@@ -22,7 +22,7 @@ class Timing:
 
     @property
     def promise_s(self) -> float:
-        """How long a vote holder refuses a new ballot after it acknowledged a leader (docs/architecture.md, Safety)."""
+        """How long a vote holder refuses a new ballot after it acknowledged a leader (docs/developer/timing.md)."""
         return self.timeout_s * 0.42
 
     @property
@@ -36,6 +36,7 @@ class NodeSpec:
     name: str
     addresses: Tuple[str, ...]          # one per LAN it is on
     votes: int = 1
+    capacity: Mapping[str, float] = field(default_factory=dict, compare=False)      # a unit not named has no limit
 
 
 @dataclass(frozen=True)
@@ -55,18 +56,24 @@ class SerialLink:
 
 @dataclass(frozen=True)
 class DiskLink:
-    """A shared raw partition that beats and, unless a holder has it too, does not vote."""
+    """A shared raw partition that beats and, unless a holder has it too, does not vote. As DiskHolder."""
     name: str
     device: str
+    devices: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
 class DiskHolder:
     """A shared raw partition that votes and beats: every node has a slot in it."""
     kind: ClassVar[str] = "disk"
-    idle: ClassVar[str] = "pulse"       # what a node that neither leads nor stands does there: core/passive.py
+    idle: ClassVar[str] = "pulse"       # what a node that neither leads nor stands does there: core/vote/watching.py
     name: str
-    device: str
+    device: str                         # on every node; "": as `devices` says
+    devices: Mapping[str, str] = field(default_factory=dict)    # node -> its path, where they differ
+
+    def on(self, node: str) -> str:
+        """Its path there."""
+        return self.devices.get(node, self.device)
 
 
 @dataclass(frozen=True)
@@ -96,9 +103,29 @@ class ZooKeeperHolder:
     path: str = "/sundog"               # the znode below which this cluster keeps its own
     user: str = ""                      # of ZooKeeper's digest authentication; "": nobody's
     password_file: str = ""
+    certificate: str = ""               # of the servers, or who issued them; "": no TLS
+    client_certificate: str = ""        # our own, with its private key
 
 
 PassiveHolder = Union[DiskHolder, WitnessHolder, ZooKeeperHolder]
+
+
+@dataclass(frozen=True)
+class Steps:
+    """What is done about a resource that is ill, in this order: it is restarted, its group moves, the final action."""
+    restarts: int = 2                   # on this host within `restart_window_s`
+    restart_window_s: float = 600.0
+    moves: int = 1                      # of the group within Recovery.window_s
+    final: str = "nothing"              # or "stop-group", "reset-host"
+    script: str = ""                    # run before each step
+
+
+@dataclass(frozen=True)
+class Watch:
+    """How a resource of an online group is looked at."""
+    on: bool = True
+    every_s: float = 10.0
+    within_s: float = 30.0
 
 
 @dataclass(frozen=True)
@@ -112,7 +139,7 @@ class Recovery:
 class FenceLevel:
     """One way to switch a node off; the levels of a node are tried in turn."""
     type: str
-    params: Any                         # one of the classes of config/fencing.py
+    params: Any                         # the Params of its type, in sundog/fence/
     timeout_s: float = 20.0             # for the whole of it, until the device reads back "off"
     delay_s: float = 0.0                # waited before it is tried
     after: str = "start"                # or "stay-off": what becomes of a node that was switched off
@@ -139,7 +166,7 @@ class Watchdog:
 
 @dataclass(frozen=True)
 class Protection:
-    expiry: str = "reset"
+    expiry: str = "panic"
     watchdog: Optional[Watchdog] = None
     processes: Probe = Probe("reset", 30.0)
     memory: Probe = Probe("report", 60.0)
@@ -154,12 +181,22 @@ class Resource:
     type: str
     needs: Tuple[str, ...]              # other resources of the group
     params: Any                         # the type's own frozen parameters class
+    # Neither changes what runs: they take effect while the group is online.
+    watch: Watch = field(default=Watch(), compare=False)
+    steps: Steps = field(default=Steps(), compare=False)
 
     @property
     def words(self) -> Tuple[Any, ...]:
-        """The values of its parameters, those of a list one by one."""
+        """The values of the parameters that it has, those of a list one by one."""
         values = self.params if isinstance(self.params, tuple) else vars(self.params).values()
-        return tuple(word for value in values for word in (value if isinstance(value, tuple) else (value,)))
+        return tuple(word for value in values for word in (value if isinstance(value, tuple) else (value,))
+                     if word is not None)
+
+    @property
+    def settles_s(self) -> float:
+        """So long after its start, and a few looks, it may yet be about to come up, if its type knows `timeout`."""
+        timeout = getattr(self.params, "timeout", None)
+        return float(timeout.seconds) if timeout is not None else 0.0
 
     @property
     def holds(self) -> Tuple[str, ...]:
@@ -171,11 +208,53 @@ class Resource:
 
 
 @dataclass(frozen=True)
+class Monitor:
+    """A question to what runs on a group's resources; `resource` is the one that is ill when the answer is bad."""
+    name: str
+    type: str
+    params: Any                         # the type's own parameters class
+    resource: str
+    watch: Watch = Watch(within_s=5.0)
+    tries: int = 2                      # so many bad answers in a row count
+    start_wait_s: float = 30.0          # so long after a start a bad answer is none
+    zone: str = ""                      # from inside which it asks
+    steps: Steps = Steps()
+    compared: bool = False              # a bad answer counts only if another host fares better
+
+    @property
+    def members(self) -> Tuple[str, ...]:
+        """The monitors that it combines."""
+        return tuple(getattr(self.params, "of", ()))
+
+
+@dataclass(frozen=True)
+class Rules:
+    """Where and when a group runs. Relations and priority include what other groups' rules imply."""
+    place: str = "order"                # or "spread", "ready"
+    uses: Mapping[str, float] = field(default_factory=dict)     # unit -> amount
+    priority: int = 0
+    together: Tuple[str, ...] = ()
+    apart: Tuple[str, ...] = ()
+    after: Tuple[str, ...] = ()
+    start: str = "automatic"            # or "manual"
+    before: Tuple[str, ...] = ()        # the groups that are `after` this one
+    depth: int = 0                      # length of its longest chain of `after`
+
+    @property
+    def independent(self) -> bool:
+        """Can it start wherever other groups are?"""
+        return not (self.uses or self.together or self.apart or self.after)
+
+
+@dataclass(frozen=True)
 class Group:
     name: str
     nodes: Tuple[str, ...]              # in order of preference
     resources: Tuple[Resource, ...]     # in the file's order
-    failback: str = "manual"            # or "automatic"
+    failback: str = "manual"            # or "automatic", or a window of the day: "02:00-04:00"
+    # As Resource.watch: they change nothing of what runs.
+    monitors: Tuple[Monitor, ...] = field(default=(), compare=False)
+    rules: Rules = field(default_factory=Rules, compare=False)
 
     @property
     def instance(self) -> str:
@@ -185,6 +264,42 @@ class Group:
     def holds(self) -> Tuple[str, ...]:
         """What no other group may have at the same time, whatever either is called: "pool tank", "address 10.0.0.9"."""
         return tuple(sorted(thing for resource in self.resources for thing in resource.holds))
+
+
+@dataclass(frozen=True)
+class Alert:
+    """Somebody who is told of incidents."""
+    name: str
+    type: str
+    params: Any                         # the type's own parameters class
+    when: Tuple[str, ...] = ()          # it has come to this (alerts.News); empty: of all
+    groups: Tuple[str, ...] = ()        # of which groups; empty: of all, and of hosts
+
+
+@dataclass(frozen=True)
+class Trigger:
+    """When an event is sent to another cluster."""
+    group: str
+    when: str                           # "online" or "offline"
+
+
+@dataclass(frozen=True)
+class Reaction:
+    """What an event of another cluster does for each of `groups`: a resource is restarted, or a command run."""
+    groups: Tuple[str, ...]
+    restart: str
+    run: str
+
+
+@dataclass(frozen=True)
+class ClusterLink:
+    name: str                           # of the other cluster
+    key_file: str
+    addresses: Tuple[str, ...]
+    port: int
+    listen: Tuple[str, ...]
+    send: Mapping[str, Trigger]
+    receive: Mapping[str, Reaction]
 
 
 @dataclass(frozen=True)
@@ -202,16 +317,27 @@ class Cluster:
     protection: Protection = Protection()
     fence: Mapping[str, Tuple[FenceLevel, ...]] = field(default_factory=dict)   # by node
     networks: Mapping[str, str] = field(default_factory=dict)   # those without a link: name -> "10.1.0.0/24"
+    alerts: Mapping[str, Alert] = field(default_factory=dict)
+    cluster_links: Mapping[str, ClusterLink] = field(default_factory=dict)
     source: str = ""                    # the file's text, as it travels to the other nodes
     files: Mapping[str, str] = field(default_factory=dict)  # files it names (zones/web1.cfg) -> their text
     retired: Mapping[str, PassiveHolder] = field(default_factory=dict)     # of configurations before this
+    monitors: Tuple[Monitor, ...] = ()  # each host's own; they have no resource
+    single: bool = False                # one host, which no lease ever resets
+
+    @cached_property
+    def parts(self) -> "frozenset[str]":
+        """GROUP.NAME of every resource and monitor; .NAME of a host's own monitors."""
+        return frozenset([*(f"{group.name}.{one.name}" for group in self.groups.values()
+                            for some in (group.resources, group.monitors) for one in some),
+                          *(f".{one.name}" for one in self.monitors)])
 
     @property
     def beating(self) -> Mapping[str, DiskHolder]:
         """The partitions that are links and no holders: written and read like these, without a vote."""
-        taken = {holder.device for holder in self.holders.values() if isinstance(holder, DiskHolder)}
-        return {name: DiskHolder(name, link.device) for name, link in self.links.items()
-                if isinstance(link, DiskLink) and link.device not in taken}
+        taken = [(holder.device, holder.devices) for holder in self.holders.values() if isinstance(holder, DiskHolder)]
+        return {name: DiskHolder(name, link.device, link.devices) for name, link in self.links.items()
+                if isinstance(link, DiskLink) and (link.device, link.devices) not in taken}
 
     @cached_property
     def digest(self) -> str:

@@ -2,32 +2,34 @@
 
 A resource type's keys come from its parameters class: a typing.NamedTuple or frozen dataclass whose fields are
 annotated with str, a kind of fields.py, int, Tuple[one of these, ...], or Optional of these; a field with a default may
-be left out.
+be left out. Annotated[one of these, "what it is", "what holds without it"] tells a reader.
 """
 import typing
-from typing import Any, ClassVar, Dict, List, Mapping, Union
+from typing import Annotated, Any, Callable, ClassVar, Dict, Iterator, List, Mapping, Union
 
-from sundog.config import arbiter, fencing, paths, protection
 from sundog.config.fields import AbsPath, Address, Duration, Field, Name, Network, Word
-from sundog.config.holders import HOLDER, ZOOKEEPER, LedgerKeeper
-from sundog.config.shape import Integer, Key, Later, ListOf, Named, Scalar, Section, Shape, Typed
+from sundog.config.sections import (
+    alerts,
+    arbiter,
+    cluster_links,
+    fencing,
+    monitors,
+    paths,
+    placement,
+    protection,
+    recovery,
+    single,
+)
+from sundog.config.sections.holders import HOLDER, ZOOKEEPER, LedgerKeeper
+from sundog.config.shape import Integer, Key, ListOf, Named, Scalar, Section, Shape, Switch, Typed
+from sundog.kinds import ALERTS, FENCES, MONITORS, Family
 
 
 class Timeout(Duration):
-    """timing.timeout: L of the timing argument (docs/architecture.md, Safety)."""
+    """timing.timeout: L of the timing argument (docs/developer/timing.md)."""
     kind = "a timeout"
     example = "500ms, 1s or 2s; from 500ms to 60s"
-
-    @classmethod
-    def objection(cls, text: str) -> str:
-        wrong = super().objection(text)
-        if not wrong and not 0.5 <= Duration(text).seconds <= 60:
-            return "it is out of bounds"
-        return wrong
-
-
-class Failback(Word):
-    allowed = ("manual", "automatic")
+    least_s, most_s = 0.5, 60
 
 
 class OnStopFailed(Word):
@@ -37,21 +39,46 @@ class OnStopFailed(Word):
 NODE = Section({
     "addresses": Key(ListOf(Scalar(Address), least=1), required=True),
     "votes": Key(Integer(0, 1)),
-    "capacity": Key(Later("leave it out: placement does not weigh sizes yet")),
+    "capacity": Key(placement.AMOUNTS, False, "what its groups may use in all: memory, cpu, own units", "no limit"),
 })
 QUORUM = Section({"holders": Key(Named(HOLDER)), **arbiter.KEYS})
 RECOVERY = Section({"window": Key(Scalar(Duration)), "on_stop_failed": Key(Scalar(OnStopFailed)),
-                    "fencing": Key(Scalar(fencing.Fencing))})
+                    "fencing": Key(Scalar(fencing.Fencing)), **recovery.STEPS})
+#: Keys of a resource that are Sundog's own, whatever its type.
+OWN = ("type", "needs", "watch", "recovery")
 TIMING = Section({"timeout": Key(Scalar(Timeout))})
+
+
+class Types(Mapping[str, Section]):
+    """The sections of a family's types. A file is imported when its type is named, so a coordinator stays small."""
+
+    def __init__(self, family: Family, common: Callable[[str], Mapping[str, Key]]) -> None:
+        self._family, self._common, self._names = family, common, family.names()
+        self._made: Dict[str, Section] = {}
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._names)
+
+    def __len__(self) -> int:
+        return len(self._names)
+
+    def __getitem__(self, name: str) -> Section:
+        if name in self._names and name not in self._made:
+            module, common = self._family.module(name), self._common(name)
+            self._made[name] = Section({"type": Key(Scalar(Name), required=True), **module.KEYS, **common}) \
+                if hasattr(module, "KEYS") else section_of(module.Params, common)
+        return self._made[name]
 
 
 def cluster(types: Mapping[str, type]) -> Section:
     """The shape of the whole file, with `types` as its resource types."""
     resource = Typed({name: parameters(params) for name, params in types.items()})
+    monitor = Typed(Types(MONITORS, lambda _: monitors.KEYS))
     group = Section({
-        "nodes": Key(ListOf(Scalar(Name), least=1), required=True),
-        "failback": Key(Scalar(Failback)),
+        **placement.KEYS,
+        "recovery": Key(recovery.RECOVERY),
         "resources": Key(Named(resource, least=1), required=True),
+        "monitors": Key(Named(monitor)),
     })
     return Section({
         "cluster": Key(Scalar(Name), required=True),
@@ -66,21 +93,32 @@ def cluster(types: Mapping[str, type]) -> Section:
         "groups": Key(Named(group)),
         "ledger": Key(Scalar(LedgerKeeper)),
         "zookeeper": Key(ZOOKEEPER),
-        "fence": Key(fencing.FENCE),
+        "fence": Key(Named(ListOf(Typed(Types(FENCES, fencing.common)), least=1))),
         "on_double_owner": Key(Scalar(arbiter.OnDoubleOwner)),
+        "mode": Key(Scalar(single.Mode)),
+        "monitors": Key(Named(monitor)),
+        "cluster_links": Key(cluster_links.SECTION),
+        "alerts": Key(Named(Typed(Types(ALERTS, lambda _: alerts.KEYS)))),
     })
 
 
 def parameters(params: type) -> Section:
     """The keys of a resource type."""
-    keys = {"type": Key(Scalar(Name), required=True), "needs": Key(ListOf(Scalar(Name)))}
+    return section_of(params, {"needs": Key(ListOf(Scalar(Name))), "watch": Key(recovery.WATCH),
+                               "recovery": Key(recovery.RECOVERY)})
+
+
+def section_of(params: type, own: Mapping[str, Key]) -> Section:
+    """The keys of any type: Sundog's own, and those of its parameters class."""
+    keys = {"type": Key(Scalar(Name), required=True), **own}
     defaults = defaults_of(params)
-    for name, hint in typing.get_type_hints(params).items():
+    for name, hint in typing.get_type_hints(params, include_extras=True).items():
         if typing.get_origin(hint) is ClassVar:
             continue
-        if name in ("type", "needs", "group", "resource"):
+        if name in (*keys, "group", "resource"):
             raise TypeError(f"{params.__name__}.{name}: the name is taken")
-        keys[name] = Key(shape_of(hint, f"{params.__name__}.{name}"), required=name not in defaults)
+        keys[name] = Key(shape_of(hint, f"{params.__name__}.{name}"), name not in defaults,
+                         *getattr(hint, "__metadata__", ()))
     return Section(keys)
 
 
@@ -96,12 +134,14 @@ def defaults_of(params: Any) -> Dict[str, Any]:
 def shape_of(hint: Any, where: str) -> Shape:
     """The shape that an annotation stands for. Raises TypeError for one that no configuration can hold."""
     origin, args = typing.get_origin(hint), typing.get_args(hint)
+    if origin is Annotated:
+        return shape_of(args[0], where)
     if origin is Union and len(args) == 2 and args[1] is type(None):
         return shape_of(args[0], where)
     if origin is tuple and len(args) == 2 and args[1] is Ellipsis:
         return ListOf(shape_of(args[0], where))
-    if hint is int:
-        return Integer()
+    if isinstance(hint, type) and hint is not bool and issubclass(hint, int):
+        return Integer(*getattr(hint, "bounds", ()))
     if hint is str:
         return Scalar(Field)
     if isinstance(hint, type) and issubclass(hint, Field):
@@ -123,6 +163,8 @@ def sections(top: Section) -> Dict[str, str]:
         elif isinstance(shape, Typed):
             for kind, section in shape.kinds.items():
                 visit(section, f"{path} of type {kind}")
+        elif isinstance(shape, Switch):
+            visit(shape.section, path)
 
     visit(top, "")
-    return {key: " or ".join(dict.fromkeys(paths)) for key, paths in places.items() if key not in ("type", "needs")}
+    return {key: " or ".join(dict.fromkeys(paths)) for key, paths in places.items() if key not in OWN}

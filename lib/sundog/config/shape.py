@@ -3,16 +3,17 @@
 A shape reads a YAML node and returns what it found, with places; what does not fit becomes a Problem and is left out,
 so that one run finds every mistake. What values mean to each other is not known here.
 """
-from dataclasses import dataclass
-from typing import Any, Dict, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Tuple, Type, Union
+from dataclasses import dataclass, field
+from typing import Any, Callable, Dict, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Tuple, Type, Union
 
 from yaml.nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 from sundog.config.fields import BadValue, Field, Name, quoted
-from sundog.config.problems import ERROR, Mark, Problem
+from sundog.config.problems import ERROR, WARNING, Mark, Problem
 
 TOP = "the file"
-BOOL, NULL = "tag:yaml.org,2002:bool", "tag:yaml.org,2002:null"
+OFF = "off"
+BOOL, NULL, TEXT = "tag:yaml.org,2002:bool", "tag:yaml.org,2002:null", "tag:yaml.org,2002:str"
 
 
 class Found(NamedTuple):
@@ -60,15 +61,20 @@ def is_plain(node: Node, *tags: str) -> bool:
 
 
 class Report:
-    """Collects the problems of one file."""
+    """Collects the problems of one file. `in_force`: the cluster has it already, perhaps by an earlier version."""
 
-    def __init__(self, file: str, elsewhere: Mapping[str, str]) -> None:
+    def __init__(self, file: str, elsewhere: Callable[[], Mapping[str, str]], in_force: bool = False) -> None:
         self.file = file
+        self.in_force = in_force
         self.elsewhere = elsewhere          # key -> the section that has it, to tell misplaced from misspelt
         self.problems: List[Problem] = []
 
     def say(self, mark: Mark, text: str, remedy: str = "", severity: str = ERROR) -> None:
         self.problems.append(Problem(severity, self.file, mark, text, remedy))
+
+    def refuse(self, mark: Mark, text: str, remedy: str = "") -> None:
+        """What earlier versions took: an error for who writes it, and no reason for a coordinator not to start."""
+        self.say(mark, text, remedy, WARNING if self.in_force else ERROR)
 
     @property
     def failed(self) -> bool:
@@ -126,6 +132,8 @@ class ListOf:
     def read(self, node: Node, report: Report, path: str) -> Optional[Tuple[Found, ...]]:
         if not isinstance(node, SequenceNode):
             remedy = f"write [{node.value}]" if isinstance(node, ScalarNode) and node.tag != NULL else "write [a, b]"
+            if isinstance(node, MappingNode):
+                remedy = "put it in brackets, [{key: value}], or a '- ' before it"
             report.say(mark_of(node), f"{path} is {kind_of(node)}, not a list", remedy)
             return None
         if len(node.value) < self.least:
@@ -140,25 +148,30 @@ class ListOf:
 
 
 @dataclass(frozen=True)
-class Key:
-    """One key of a section."""
-    shape: "Shape"
-    required: bool = False
+class ListOrWord(ListOf):
+    """A list that is not empty, or one word that stands for all. The word's value is the empty tuple."""
+    word: str = ""
+
+    def read(self, node: Node, report: Report, path: str) -> Optional[Tuple[Found, ...]]:
+        if isinstance(node, ScalarNode) and node.value.lower() == self.word:
+            return ()
+        return super().read(node, report, path) or None
 
 
 @dataclass(frozen=True)
-class Later:
-    """Something that the format knows and this version does not do: said plainly, whatever its value."""
-    instead: str = ""
-
-    def read(self, node: Node, report: Report, path: str) -> None:
-        report.say(mark_of(node), f"{path} is not in this version", self.instead or "leave it out")
+class Key:
+    """One key of a section. `what`: what it is, for a reader; `without`: what holds where it is left out."""
+    shape: "Shape"
+    required: bool = False
+    what: str = ""
+    without: str = ""
 
 
 @dataclass(frozen=True)
 class Section:
-    """A mapping whose keys are known."""
+    """A mapping whose keys are known. `meant`: words that other products have for them."""
     keys: Mapping[str, Key]
+    meant: Mapping[str, str] = field(default_factory=dict)
 
     def read(self, node: Node, report: Report, path: str) -> Optional[Record]:
         pairs = mapping(node, report, path, f"with {', '.join(self.keys)}")
@@ -169,7 +182,7 @@ class Section:
             record.names[key] = key_mark
             known = self.keys.get(key)
             if known is None:
-                report.say(key_mark, f"unknown key {quoted(key)} in {path}", self.remedy(key, report))
+                report.say(key_mark, f"unknown key {quoted(key)} in {path}", self.remedy(key, report, path))
                 continue
             value = known.shape.read(child, report, joined(path, key))
             if value is not None:
@@ -179,9 +192,13 @@ class Section:
                 report.say(record.mark, f"{path} has no {quoted(key)}", f"add '{key}: …'")
         return record
 
-    def remedy(self, key: str, report: Report) -> str:
-        if key in report.elsewhere:
-            return f"it belongs in {report.elsewhere[key]}; {allowed(self.keys)}"
+    def remedy(self, key: str, report: Report, path: str) -> str:
+        if key in self.meant:
+            return f"did you mean '{self.meant[key]}'? {allowed(self.keys)}"
+        if key in report.elsewhere():
+            place = report.elsewhere()[key]
+            whole = f"{place} of the whole cluster" if path.endswith(f".{place}") else place
+            return f"it belongs in {whole}; {allowed(self.keys)}"
         near = nearest(key, self.keys)
         return (f"did you mean '{near}'? " if near else "") + allowed(self.keys)
 
@@ -191,6 +208,7 @@ class Named:
     """A mapping whose keys are names that the operator gives."""
     item: "Shape"
     least: int = 0
+    names: Type[Field] = Name
 
     def read(self, node: Node, report: Report, path: str) -> Optional[Record]:
         pairs = mapping(node, report, path, "of names")
@@ -201,7 +219,7 @@ class Named:
             report.say(record.mark, f"{path} is empty", "write at least one")
         for key, key_mark, child in pairs:
             try:
-                Name.parse(key)
+                self.names.parse(key)
             except BadValue as error:
                 report.say(key_mark, f"{path}: {error.what}", error.remedy)
                 continue
@@ -236,7 +254,24 @@ class Typed:
                    (f"did you mean '{near}'? " if near else "") + f"known are {', '.join(self.kinds)}")
 
 
-Shape = Union[Scalar, Integer, ListOf, Section, Named, Typed, Later]
+@dataclass(frozen=True)
+class Switch:
+    """A section, or a bare word, which YAML takes for yes or no: `off`, whose value is OFF, or `on`, the presets."""
+    section: Section
+
+    def read(self, node: Node, report: Report, path: str) -> Union[Record, str, None]:
+        if isinstance(node, ScalarNode):
+            if node.value.lower() in ("off", "no", "false"):
+                return OFF
+            if node.value.lower() in ("on", "yes", "true"):
+                return Record(mark_of(node))
+            report.say(mark_of(node), f"{path} is {kind_of(node)}, neither off nor a mapping",
+                       f"write off, or {{{', '.join(f'{key}: …' for key in self.section.keys)}}}")
+            return None
+        return self.section.read(node, report, path)
+
+
+Shape = Union[Scalar, Integer, ListOf, Section, Named, Typed, Switch]
 
 
 def mapping(node: Node, report: Report, path: str, of: str) -> Optional[List[Tuple[str, Mark, Node]]]:
@@ -248,6 +283,11 @@ def mapping(node: Node, report: Report, path: str, of: str) -> Optional[List[Tup
     pairs: List[Tuple[str, Mark, Node]] = []
     for key, value in node.value:
         mark = mark_of(key)
+        if isinstance(key, ScalarNode) and ":" in key.value and is_plain(key, TEXT) and is_plain(value, NULL):
+            # YAML takes {type:zone} for a key without a value: read on as it was meant.
+            name, _, rest = key.value.partition(":")
+            report.say(mark, f"{path}: no space after the colon in {quoted(key.value)}", f"write {name}: {rest}")
+            key, value = (ScalarNode(TEXT, text, key.start_mark, key.end_mark) for text in (name, rest))
         if not isinstance(key, ScalarNode) or is_plain(key, BOOL, NULL):
             report.say(mark, f"{path} has a key that is {kind_of(key)}", "put the key in quotes, if it is a word")
         elif key.value in first:

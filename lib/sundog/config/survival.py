@@ -1,11 +1,11 @@
 """What a cluster's votes survive, what they do not, and what the safety of its data rests on: for an operator to read.
 
-The rules behind it: docs/quorum.md and docs/safety.md.
+The rules behind it: docs/reference/quorum.md and docs/safety.md.
 """
 from typing import Any, Dict, List, NamedTuple, Tuple
 
-from sundog.config import arbiter
 from sundog.config.model import Cluster, DiskHolder, PingArbiter, ZooKeeperHolder
+from sundog.config.sections import arbiter
 
 STOPS = "every group stops"
 ASSUMED = (

@@ -3,9 +3,9 @@ import ipaddress
 from itertools import combinations
 from typing import Dict, List, NamedTuple, Optional, Tuple, Union
 
-from sundog.config import arbiter, paths
-from sundog.config.holders import by_ensemble, check_holders, votes_of
 from sundog.config.problems import WARNING, Mark
+from sundog.config.sections import arbiter, paths
+from sundog.config.sections.holders import by_ensemble, check_holders, votes_of
 from sundog.config.shape import Record, Report
 
 Net = Union[ipaddress.IPv4Network, ipaddress.IPv6Network]

@@ -10,15 +10,15 @@ from pathlib import Path
 from typing import Mapping, Optional, Tuple
 
 from sundog.config.fields import AbsPath, BadValue
-from sundog.config.holders import Server
 from sundog.config.load import text_of
 from sundog.config.problems import ERROR, ConfigError, Mark, Problem
+from sundog.config.sections.holders import Server
 from sundog.config.shape import TOP, Key, Named, Record, Report, Scalar, Section
 from sundog.config.tree import compose
 
 DIRECTORY = "/var/sundog/witness"
 MOST_CLUSTERS = 256
-BEGIN = "begin with 'listen: ADDRESS:PORT'; see docs/witness.md"
+BEGIN = "begin with 'listen: ADDRESS:PORT'; see docs/reference/witness.md"
 SHAPE = Section({
     "listen": Key(Scalar(Server), required=True),
     "directory": Key(Scalar(AbsPath)),
@@ -38,7 +38,7 @@ class Settings:
 
 def examine(text: str, name: str) -> Tuple[Optional[Settings], Tuple[Problem, ...]]:
     """The settings, and everything that is wrong with `text`; None if something is. `name`: what messages call it."""
-    report = Report(name, {})
+    report = Report(name, dict)
     try:
         top = SHAPE.read(compose(text, name, BEGIN), report, TOP)
     except ConfigError as error:

@@ -1,8 +1,9 @@
 """Can the groups run where they are meant to? Checks over what the reader found; each says all it finds."""
-from typing import Callable, Dict, Iterator, List, NamedTuple, Tuple
+from typing import Callable, Dict, Iterator, List, NamedTuple, Set, Tuple
 
-from sundog.config.fields import BadValue, Cidr, Field, FileName, PoolName, quoted
+from sundog.config.fields import BadValue, Cidr, Command, Field, FileName, Fmri, ZoneName, quoted
 from sundog.config.problems import RISK, WARNING, Mark
+from sundog.config.sections import single
 from sundog.config.shape import Found, Record, Report, nearest
 from sundog.config.topology import Topology
 
@@ -22,12 +23,16 @@ def words(top: Record) -> Iterator[Place]:
     """Every word that a resource's own keys hold, lists included."""
     for group, spec in top.record("groups").records():
         for resource, params in spec.record("resources").records():
-            for key, found in params.items():
-                if key in ("type", "needs"):
-                    continue
-                for item in found.value if isinstance(found.value, tuple) else (found,):
-                    if isinstance(item.value, Field):
-                        yield Place(group, resource, item.value, item.mark)
+            yield from words_of(group, resource, params)
+
+
+def words_of(group: str, resource: str, params: Record) -> Iterator[Place]:
+    for key, found in params.items():
+        if key in ("type", "needs", "watch", "recovery"):
+            continue
+        for item in found.value if isinstance(found.value, tuple) else (found,):
+            if isinstance(item.value, Field):
+                yield Place(group, resource, item.value, item.mark)
 
 
 def check(top: Record, topology: Topology, fetch: Fetch, report: Report) -> Dict[str, str]:
@@ -35,9 +40,12 @@ def check(top: Record, topology: Topology, fetch: Fetch, report: Report) -> Dict
     for group, spec in top.record("groups").records():
         check_nodes(group, spec, top.record("nodes"), report)
         check_needs(group, spec.record("resources"), report)
+        check_zone_addresses(group, spec.record("resources"), report)
+        check_order(group, spec.record("resources"), report)
     check_exclusive(top, report)
-    check_floating(top, topology, report)
-    check_pools(top, report)
+    if not single.is_on(top):
+        check_floating(top, topology, report)
+        check_pools(top, report)
     return read_files(top, fetch, report)
 
 
@@ -138,20 +146,67 @@ def check_floating(top: Record, topology: Topology, report: Report) -> None:
                            f"give {node} an address in {net.net}, or take it out of groups.{place.group}.nodes")
 
 
+def check_zone_addresses(group: str, resources: Record, report: Report) -> None:
+    """An address for a zone needs it up; through any other address the zone is not reached."""
+    held = {name: list(words_of(group, name, params)) for name, params in resources.records()}
+    zones = {str(one.word): name for name, places in held.items() for one in places if one.word.exclusive == "zone"}
+    # A service, a share or a command of the host itself may be what answers.
+    served = any(isinstance(one.word, (Fmri, Command)) or one.word.before_address
+                 for places in held.values() for one in places)
+    for name, places in held.items():
+        if not any(isinstance(one.word, Cidr) for one in places):
+            continue
+        meant = next((one for one in places if isinstance(one.word, ZoneName)), None)
+        zone, needs = str(meant.word) if meant is not None else "", below(name, resources)
+        if meant is not None and zone not in zones:
+            report.say(meant.mark, f"{group}.{name} is for zone {quoted(zone)}, which group {group} has not",
+                       f"it has {', '.join(zones)}" if zones else "add a resource of type zone")
+        elif meant is not None and zones[zone] not in needs and needs <= set(held):
+            report.say(meant.mark, f"{group}.{name} is for zone {zone} and does not need it: a zone that does "
+                       "not run takes no address", f"write needs: [{zones[zone]}]")
+        elif meant is None and zones and not served:
+            one = next(iter(zones))
+            report.say(resources.record(name).mark, f"{group}.{name} answers ping, and no request reaches zone {one} "
+                       "by it", f"write zone: {one}, needs: [{zones[one]}]", WARNING)
+
+
+def check_order(group: str, resources: Record, report: Report) -> None:
+    """NFS calls a file stale, and an initiator a disk gone, where the address is up and they are not."""
+    held = {name: list(words_of(group, name, params)) for name, params in resources.records()}
+    first = [name for name, places in held.items() if any(one.word.before_address for one in places)]
+    for name, places in held.items():
+        late = [one for one in first if one not in below(name, resources)]
+        if late and any(isinstance(one.word, Cidr) for one in places):
+            report.say(resources.record(name).mark, f"{group}.{name} may be up before {' and '.join(late)}, and "
+                       "clients would be told that there is nothing", f"write needs: [{', '.join(late)}]", WARNING)
+
+
+def below(name: str, resources: Record) -> Set[str]:
+    """All that a resource needs, and what that needs."""
+    found: Set[str] = set()
+    left = [name]
+    while left:
+        needs = {str(one.value) for one in resources.record(left.pop()).value("needs", ())} - found
+        found |= needs
+        left += needs
+    return found
+
+
 def check_pools(top: Record, report: Report) -> None:
     """Rule 12: without a fence device, a host that was paused may write to a pool that another one has taken."""
     sure = top.record("recovery").value("fencing", "required") == "required"
     for place in words(top):
-        if not isinstance(place.word, PoolName):
+        if not place.word.fragile:
             continue
+        thing = place.word.exclusive
         nodes = [str(found.value) for found in top.record("groups").record(place.group).value("nodes", ())]
         bare = [node for node in dict.fromkeys(nodes) if not sure or node not in top.record("fence").names]
         if not bare:
             continue
         which = "nodes" if len(bare) == len(set(nodes)) else ", ".join(bare)
         lacking = "a fence device" if sure else "a fence that is required (recovery.fencing: tried)"
-        report.say(place.mark, f"pool {place.word} of {place.group}.{place.resource} is on {which} without {lacking}: "
-                   "a host paused with its clock could write after another took the pool",
+        report.say(place.mark, f"{thing} {place.word} of {place.group}.{place.resource} is on {which} without "
+                   f"{lacking}: a host paused with its clock could write after another took the {thing}",
                    "do not suspend or pause these hosts while they are in the cluster", RISK)
 
 
@@ -160,7 +215,10 @@ def read_files(top: Record, fetch: Fetch, report: Report) -> Dict[str, str]:
     for place in words(top):
         if isinstance(place.word, FileName) and str(place.word) not in texts:
             try:
-                texts[str(place.word)] = fetch(str(place.word))
+                text = texts[str(place.word)] = fetch(str(place.word))
             except BadValue as error:
                 report.say(place.mark, f"{place.group}.{place.resource}: {error.what}", error.remedy)
+                continue
+            for what, remedy in place.word.remarks(text):
+                report.say(place.mark, f"{place.group}.{place.resource}: {what}", remedy, WARNING)
     return texts

@@ -1,11 +1,13 @@
 """Vote holders beyond nodes: the shapes of quorum.holders and of the ensemble, their checks, and their objects."""
 import ipaddress
-from typing import Any, Dict, Tuple
+from typing import Any, Dict, Mapping, Tuple
 
-from sundog.config.fields import AbsPath, Address, Field, Name, RawPartition, Word, strangers
+from sundog.config.fields import AbsPath, Address, Field, Name, Word, strangers
 from sundog.config.model import DiskHolder, NodeSpec, PassiveHolder, WitnessHolder, ZooKeeperHolder
 from sundog.config.problems import RISK, WARNING, Mark
-from sundog.config.scsi import whole
+from sundog.config.sections import devices
+from sundog.config.sections.placement import amounts
+from sundog.config.sections.scsi import whole
 from sundog.config.shape import Integer, Key, ListOf, Record, Report, Scalar, Section, Typed
 
 ENSEMBLE = "zookeeper"
@@ -55,10 +57,7 @@ class ZnodePath(AbsPath):
 
 
 HOLDER = Typed({
-    "disk": Section({
-        "type": Key(Scalar(Name), required=True),
-        "device": Key(Scalar(RawPartition), required=True),
-    }),
+    "disk": Section({"type": Key(Scalar(Name), required=True), **devices.KEYS}),
     "witness": Section({
         "type": Key(Scalar(Name), required=True),
         "address": Key(Scalar(Address), required=True),
@@ -70,6 +69,7 @@ ZOOKEEPER = Section({
     "path": Key(Scalar(ZnodePath)),
     "user": Key(Scalar(Name)),
     "password_file": Key(Scalar(AbsPath)),
+    "tls": Key(Section({"certificate": Key(Scalar(AbsPath), required=True), "client": Key(Scalar(AbsPath))})),
 })
 
 
@@ -82,7 +82,7 @@ def nodes_of(top: Record) -> Dict[str, NodeSpec]:
     """The nodes; beside an ensemble none of them votes."""
     usual = 0 if by_ensemble(top) else 1
     return {name: NodeSpec(name, tuple(str(found.value) for found in spec.value("addresses")),
-                           min(usual, spec.value("votes", usual)))
+                           min(usual, spec.value("votes", usual)), amounts(spec.record("capacity")))
             for name, spec in top.record("nodes").records()}
 
 
@@ -96,14 +96,15 @@ def holders_of(top: Record) -> Dict[str, PassiveHolder]:
 def holder_of(name: str, spec: Record) -> PassiveHolder:
     if spec.value("type") == "witness":
         return WitnessHolder(name, str(spec.value("address")), spec.value("port", WitnessHolder.port))
-    return DiskHolder(name, str(spec.value("device")))
+    return DiskHolder(name, *devices.of(spec))
 
 
 def ensemble_of(spec: Record) -> ZooKeeperHolder:
+    tls = spec.record("tls")
     return ZooKeeperHolder(
         ENSEMBLE, tuple(str(found.value) for found in spec.value("servers")),
         str(spec.value("path", ZooKeeperHolder.path)), str(spec.value("user", "")),
-        str(spec.value("password_file", "")))
+        str(spec.value("password_file", "")), str(tls.value("certificate", "")), str(tls.value("client", "")))
 
 
 # ---- checks
@@ -115,43 +116,44 @@ def check_holders(top: Record, report: Report) -> None:
         # Votes are counted by name: two of one name would be one, and a majority none.
         if name in holders.names or (name == ENSEMBLE and by_ensemble(top)):
             report.say(holders.names.get(name, mark), f"holder {name} has the name of a node", "choose another name")
-    check_places(holders, report)
-    check_disks(holders, report)
+    check_places(holders, top.record("nodes").names, report)
     for name, spec in holders.records():
+        if spec.value("type") == "disk":
+            devices.check(f"quorum.holders.{name}", spec, top.record("nodes").names, report)
         if "address" in spec:
             check_witness(top, name, spec["address"].value, spec["address"].mark, report)
             check_haste(top, name, report)
     check_ensemble(top, report)
 
 
-def check_places(holders: Record, report: Report) -> None:
+def check_places(holders: Record, nodes: Mapping[str, Mark], report: Report) -> None:
+    """Each holder has a partition, or a witness, of its own."""
     seen: Dict[Tuple[Any, ...], Tuple[str, Mark]] = {}
+    disks: Dict[Tuple[str, str], str] = {}
     for name, spec in holders.records():
-        if "device" in spec:
-            place: Tuple[Any, ...] = (spec.value("device"),)
-            said, mark, remedy = f"device {place[0]}", spec["device"].mark, "give every holder its own partition"
-        elif "address" in spec:
+        if "address" in spec:
             place = (spec.value("address").identity, spec.value("port", WitnessHolder.port))
-            said, mark = f"witness {place[0]} port {place[1]}", spec["address"].mark
-            remedy = "two votes of one witness fail together: leave one out, or run another witness elsewhere"
-        else:
-            continue
-        if place in seen:
-            other, where = seen[place]
-            report.say(mark, f"{said} of holder {name} is {other}'s already, line {where.line}", remedy)
-        seen[place] = (name, mark)
+            _once(seen, place, name, f"witness {place[0]} port {place[1]}", spec["address"].mark, "two votes of one "
+                  "witness fail together: leave one out, or run another witness elsewhere", report)
+        taken = {name}
+        for (node, device), found in devices.places(spec, nodes).items():
+            other = disks.setdefault((node, whole(device)), name) if device.startswith("/dev/rdsk/") else name
+            if _once(seen, (node, device), name, f"device {device}", found.mark, "give every holder its own partition",
+                     report):
+                break                                   # the other nodes have the same to say
+            if other not in taken:
+                report.say(found.mark, f"holders {other} and {name} are both on disk {whole(device)}: they fail "
+                           "together", "put each vote on a disk of its own", WARNING)
+            taken.add(other)
 
 
-def check_disks(holders: Record, report: Report) -> None:
-    """Slices of one disk are several votes that fail as one."""
-    disks: Dict[str, str] = {}
-    for name, spec in holders.records():
-        device = str(spec.value("device", ""))
-        if device.startswith("/dev/rdsk/"):
-            other = disks.setdefault(whole(device), name)
-            if other != name:
-                report.say(spec["device"].mark, f"holders {other} and {name} are both on disk {whole(device)}: they "
-                           "fail together", "put each vote on a disk of its own", WARNING)
+def _once(seen: Dict[Tuple[Any, ...], Tuple[str, Mark]], place: Tuple[Any, ...], name: str, said: str, mark: Mark,
+          remedy: str, report: Report) -> bool:
+    """Was the place another holder's already? Then that is said."""
+    other, where = seen.setdefault(place, (name, mark))
+    if other != name:
+        report.say(mark, f"{said} of holder {name} is {other}'s already, line {where.line}", remedy)
+    return other != name
 
 
 def check_witness(top: Record, name: str, address: Address, mark: Mark, report: Report) -> None:
@@ -209,6 +211,9 @@ def check_servers(spec: Record, report: Report) -> None:
         report.say(spec.mark, "zookeeper without user: whoever reaches the ensemble can remove the ledger or "
                    "put an older one back",
                    "add user and password_file", RISK)
+    elif "tls" not in spec.names:
+        report.say(spec.mark, "zookeeper without tls: its password can be read on the network",
+                   "add 'tls: {certificate: FILE}', and the servers' secureClientPort to their addresses", RISK)
 
 
 def votes_of(top: Record) -> int:

@@ -3,11 +3,16 @@ from typing import List
 
 import pytest
 
+from sundog.cli.here.lacks import controller_objections
 from sundog.config.diff import diff
-from sundog.config.fencing import Agent, Ipmi, Manual, Redfish, name_of, protection
 from sundog.config.load import Reading, examine
 from sundog.config.model import FenceLevel
-from sundog.config.scsi import Scsi, all_disks, disks_of, unnamed
+from sundog.config.sections.agents import Agent
+from sundog.config.sections.fencing import name_of, protection
+from sundog.config.sections.scsi import Scsi, all_disks, disks_of, unnamed
+from sundog.fence.ipmi import Params as Ipmi
+from sundog.fence.manual import Params as Manual
+from sundog.fence.redfish import Params as Redfish
 
 TEXT = """cluster: shop
 nodes:
@@ -56,8 +61,12 @@ def test_levels_read_as_they_are_written_in_their_order() -> None:
     ("type: manual", "type: scsi, disks: [c0t3d0s2]", "8:119", "it does not begin with '/'"),
     ("type: manual", "type: scsi, method: kill, disks: [/dev/rdsk/c0t3d0s2]", "8:119", "write preempt-abort"),
     ("type: manual", "type: scsi, after: start, disks: [/dev/rdsk/c0t3d0s2]", "8:111", "unknown key 'after'"),
+    ("type: manual", "type: scsi, devices: {n1: [/dev/rdsk/c0t3d0s2]}", "8:111", "fence.n1 has no device on n2, n3"),
+    ("type: manual", "type: scsi, devices: {n1: [/dev/rdsk/c0t3d0s2, /dev/rdsk/c0t4d0s2], n2: [/dev/rdsk/c1t3d0s2]}",
+     "8:120", "fence.n1 names more disks on one node than on another"),
     ("type: manual", "type: scsi, disks: [/dev/rdsk/c0t3d0s2, /dev/dsk/c0t3d0s0]", "8:139", "is there twice"),
     ("cipher: 3}, {type: manual}", "cipher: 18}]  #", "8:94", "write a whole number from 1 to 17"),
+    ("user: sundog", "user: cluster-operators", "8:46", "longer than the 16 bytes that IPMI takes"),
     ("cipher: 3", "after: reboot", "8:93", "write start or stay-off"),
     ("cipher: 3", "after: on", "8:93", "put the word in quotes"),
     ("cipher: 3", "password: x", "8:86", "unknown key 'password' in fence.n1; did you mean 'password_file'?"),
@@ -99,6 +108,30 @@ def test_one_device_is_known_by_whatever_way_it_is_spoken_to(first: str, second:
     assert not errors(text.replace("plug: 2}", "plug: 3}").replace("'fd00::1'", "'fd00::2'"))
 
 
+@pytest.mark.parametrize(("device", "what"), [
+    ("{type: agent, agent: fence_ipmilan, options: {ip: 10.9.0.1, username: x}}",
+     "device 10.9.0.1 of node n3 is node n1's"),
+    ("{type: ipmi, address: 10.0.0.3, user: x, password_file: /x}", "10.0.0.3 is an address of node n3 itself"),
+    ("{type: agent, agent: fence_ilo4, options: {ipaddr: 10.0.0.2}}", "10.0.0.2 is an address of node n2 itself")])
+def test_an_address_that_is_no_controller_of_this_node_is_refused_and_stops_no_coordinator(
+        device: str, what: str) -> None:
+    text = TEXT.replace("groups:", f"  n3: [{device}]\ngroups:")
+    assert [line for line in errors(text) if what in line]
+    from sundog.resource import parameters
+    assert examine(text, name="f", types=parameters(), fetch=lambda name: "", in_force=True).cluster
+
+
+def test_outlets_of_one_device_are_devices_of_their_own() -> None:
+    own = "  n3: [{type: agent, agent: fence_redfish, options: {ip: 10.9.0.1, systems_uri: /redfish/v1/Systems/3}}]\n"
+    assert errors(TEXT.replace("groups:", f"{own}groups:")) == []
+
+
+def test_a_device_without_brackets_and_an_agent_with_a_typing_error_are_told_the_right_way() -> None:
+    device = "{type: agent, agent: fence_ipmiln, options: {ip: 10.9.0.3}}"
+    assert "put it in brackets" in errors(TEXT.replace("groups:", f"  n3: {device}\ngroups:"))[0]
+    assert "did you mean fence_ipmilan?" in errors(TEXT.replace("groups:", f"  n3: [{device}]\ngroups:"))[0]
+
+
 def test_an_operator_alone_is_worth_a_thought() -> None:
     problems = read(TEXT.replace("{type: ipmi, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc, "
                                  "cipher: 3}, ", "")).problems
@@ -112,7 +145,7 @@ def test_shared_disks_are_a_level_like_others() -> None:
     level = cluster.fence["n1"][1]
     assert level == FenceLevel("scsi", Scsi(("/dev/rdsk/c0t3d0s2", "/dev/rdsk/c0t4d0s2"), "shop"))
     assert name_of(level) == "scsi c0t3d0, c0t4d0" and hash(level)
-    assert disks_of(cluster, "n1") == all_disks(cluster) == level.params.disks and disks_of(cluster, "n2") == ()
+    assert disks_of(cluster, "n1") == all_disks(cluster, "n2") == level.params.disks and disks_of(cluster, "n2") == ()
     told = protection(cluster)[0]
     assert "only when its lease is over and its key is off these disks, or it is known to be off" in told
     assert "name those of all its pools" in told and "method preempt" not in told
@@ -156,6 +189,27 @@ def test_it_is_said_for_each_node_what_fencing_protects_from() -> None:
     assert first.startswith("node n1: ipmi 10.9.0.1, then manual; its groups start elsewhere only when it is known")
     assert "redfish 10.9.0.2, then fence_apc 10.9.0.9" in second
     assert third.startswith("node n3: no fence device; it resets itself")
+
+
+def test_a_disk_with_reservations_may_have_another_path_on_each_node() -> None:
+    own = "devices: {n1: [/dev/rdsk/c1t3d0s2], n2: [/dev/rdsk/c2t3d0s2], n3: [/dev/rdsk/c1t3d0s2]}"
+    cluster = read(TEXT.replace("{type: manual}", f"{{type: scsi, {own}}}")).cluster
+    assert cluster is not None
+    _, level = cluster.fence["n1"]
+    assert level.params.on("n2") == ("/dev/rdsk/c2t3d0s2",) and hash(level) and name_of(level) == "scsi c1t3d0"
+    assert disks_of(cluster, "n1") == ("/dev/rdsk/c1t3d0s2",) and all_disks(cluster, "n2") == ("/dev/rdsk/c2t3d0s2",)
+    assert unnamed(cluster, "n1", ["c1t3d0s0", "c2t3d0s0"]) == ["c2t3d0s0"]
+
+
+def test_a_host_whose_controller_another_nodes_fence_names_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
+    cluster = read(TEXT).cluster
+    assert cluster is not None
+    monkeypatch.setattr("sundog.joining.here.controller", lambda run: "10.9.0.2")
+    [said] = controller_objections(cluster, "n1")
+    assert said.startswith("fence device of n2: 10.9.0.2 is the controller of this host, n1, which would be")
+    assert controller_objections(cluster, "n2") == []
+    monkeypatch.setattr("sundog.joining.here.controller", lambda run: "")
+    assert controller_objections(cluster, "n1") == []
 
 
 def test_devices_change_while_the_cluster_runs() -> None:

@@ -10,6 +10,7 @@ from sundog.config.fields import AbsPath, BadValue, Cidr, FileName, Fmri, Name, 
 from sundog.config.load import examine, load, parse
 from sundog.config.model import Cluster
 from sundog.config.problems import ConfigError
+from sundog.resource.floating_ip import InZone
 
 
 class Pool(NamedTuple):
@@ -21,6 +22,7 @@ class Ip(NamedTuple):
     address: Cidr
     tries: int = 3
     interface: Optional[Name] = None
+    zone: Optional[InZone] = None
 
 
 class Zone(NamedTuple):
@@ -55,7 +57,7 @@ groups:
     resources:
       data: {type: zpool, pool: shopweb, mounts: [/web, /log]}
       zone: {type: zone, zone: web1, config: zones/web1.cfg, needs: [data]}
-      ip:   {type: floating-ip, address: 10.0.0.100/24, needs: [zone]}
+      ip:   {type: floating-ip, address: 10.0.0.100/24, zone: web1, needs: [zone]}
 """
 GROUPS = GOOD[GOOD.index("groups:"):]
 
@@ -100,7 +102,7 @@ def test_the_whole_example_becomes_the_objects_that_it_says() -> None:
     assert [(r.name, r.type, r.needs) for r in web.resources] == [
         ("data", "zpool", ()), ("zone", "zone", ("data",)), ("ip", "floating-ip", ("zone",))]
     assert web.resources[0].params == Pool(PoolName("shopweb"), (AbsPath("/web"), AbsPath("/log")))
-    assert web.resources[2].params == Ip(Cidr("10.0.0.100/24"))
+    assert web.resources[2].params == Ip(Cidr("10.0.0.100/24"), zone=InZone("web1"))
     assert (cluster.source, cluster.files) == (GOOD, FILES)
 
 
@@ -204,6 +206,15 @@ def test_no_two_groups_own_the_same_thing(resource: str, what: str) -> None:
     assert any(what in line for line in errors(GOOD + SECOND % resource))
 
 
+@pytest.mark.parametrize(("old", "new", "what"), [
+    ("zone: web1, needs: [zone]}", "needs: [zone]}", "answers ping, and no request reaches zone web1 by it; write"),
+    ("zone: web1, needs: [zone]}", "zone: web2, needs: [zone]}", "zone 'web2', which group web has not; it has web1"),
+    ("zone: web1, needs: [zone]}", "zone: web1}", "does not need it: a zone that does not run takes no address"),
+])
+def test_an_address_beside_its_zone_is_told_of(old: str, new: str, what: str) -> None:
+    assert [line for line in said(GOOD.replace(old, new)) if what in line]
+
+
 def test_no_two_groups_start_and_stop_one_service() -> None:
     resource = "httpd: {type: service, fmri: 'svc:/network/http:apache24'}"
     found = errors(GOOD + f"      {resource}\n" + SECOND % resource)
@@ -265,11 +276,20 @@ def test_a_pool_on_nodes_without_a_fence_device_is_a_risk() -> None:
     ("a: " + "[" * 500 + "]" * 500, "1:23", "it is nested more than 20 deep"),
     ("? [a]\n: b", "1:3", "the file has a key that is a list"),
     ("  a: 1\n b: 2", "2:2", "the indentation does not fit"),
+    ("a: 1\nb:\u00a0{c: 1, d: 2}", "2:3", "a character that looks like a space"),
+    ("a: 1\n<<<<<<< HEAD\nb: 2\n=======\nb: 3\n>>>>>>> mine\n", "2:1", "git has left both sides of a conflict here"),
 ])
 def test_what_is_no_configuration_at_all_is_said_plainly(text: str, start: str, what: str) -> None:
     found = [line for line in said(text) if what in line]
     assert found, said(text)
     assert found[0].startswith(start + ": error: "), found
+
+
+def test_a_colon_without_a_space_is_the_only_mistake_that_is_said() -> None:
+    text = GOOD.replace("{type: zpool, pool: shopweb", "{type:zpool, pool:shopweb")
+    assert [line.partition(" error: ")[2] for line in errors(text)] == [
+        "groups.web.resources.data: no space after the colon in 'type:zpool'; write type: zpool",
+        "groups.web.resources.data: no space after the colon in 'pool:shopweb'; write pool: shopweb"]
 
 
 def test_a_file_and_what_it_names_are_read_from_beside_it(tmp_path: Path) -> None:

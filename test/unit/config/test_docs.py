@@ -8,7 +8,7 @@ import pytest
 from sundog.config.load import examine
 from sundog.config.survival import survival
 
-TOP = Path(__file__).parents[2]
+TOP = Path(__file__).parents[3]
 
 
 def examples(page: str) -> List[str]:
@@ -17,7 +17,7 @@ def examples(page: str) -> List[str]:
     return [block for block in blocks if block.startswith("cluster:")]
 
 
-@pytest.mark.parametrize("page", ["README.md", "docs/configuration.md"])
+@pytest.mark.parametrize("page", ["README.md", "docs/reference/configuration.md"])
 def test_the_examples_of_a_page_are_good(page: str) -> None:
     from sundog.resource import parameters
     assert examples(page)
@@ -28,7 +28,7 @@ def test_the_examples_of_a_page_are_good(page: str) -> None:
 
 def test_what_the_page_says_that_the_votes_of_its_example_protect_from_is_what_check_says() -> None:
     from sundog.resource import parameters
-    page = "docs/configuration.md"
+    page = "docs/reference/configuration.md"
     cluster = examine(examples(page)[0], name=page, types=parameters(), fetch=lambda name: "create -b\n").cluster
     assert cluster is not None
     assert "\n".join(survival(cluster).lines()) in (TOP / page).read_text(encoding="utf-8")

@@ -2,9 +2,10 @@
 import ipaddress
 from typing import Any, ClassVar, Dict, List, Mapping, Optional, Tuple, Union
 
-from sundog.config.fields import AbsPath, Name, Network, RawPartition
+from sundog.config.fields import AbsPath, Name, Network
 from sundog.config.model import Cluster, DiskHolder, DiskLink, LanLink, NodeSpec, SerialLink
 from sundog.config.problems import RISK, Mark
+from sundog.config.sections import devices as of_disks
 from sundog.config.shape import Integer, Key, ListOf, Named, Record, Report, Scalar, Section, Typed
 
 Link = Union[LanLink, SerialLink, DiskLink]
@@ -36,45 +37,54 @@ LINK = Typed({
         "devices": Key(Named(Scalar(AbsPath), least=1)),
         "speed": Key(Speed()),
     }),
-    "disk": Section({
-        "type": Key(Scalar(Name), required=True),
-        "device": Key(Scalar(RawPartition), required=True),
-    }),
+    "disk": Section({"type": Key(Scalar(Name), required=True), **of_disks.KEYS}),
 })
 
 
 def check(top: Record, report: Report) -> None:
     """What serial and disk links must be to each other and to the rest of the file."""
     lines: Dict[Tuple[str, str], Tuple[str, Mark]] = {}
-    disks: Dict[str, Tuple[str, Mark]] = {}
-    holders = {holder.value("device"): name for name, holder in top.record("quorum").record("holders").records()}
+    disks: Dict[Tuple[str, str], Tuple[str, Mark]] = {}
+    nodes = top.record("nodes").names
+    holders = {place: name for name, holder in top.record("quorum").record("holders").records()
+               for place in of_disks.places(holder, nodes)}
     for name, link in top.record("links").records():
         kind = str(link.value("type", ""))
         if kind == "serial":
             _check_serial(name, link, top, lines, report)
-        elif kind == "disk" and "device" in link:
-            device, mark, _ = link["device"]
-            _once(disks, device, name, mark, report)
-            _check_name(name, device, holders, top, report)
+        elif kind == "disk":
+            of_disks.check(f"links.{name}", link, nodes, report)
+            for place, found in of_disks.places(link, nodes).items():
+                if _once(disks, place, name, found.mark, report):
+                    break                               # the other nodes have the same to say
+            _check_name(name, link, holders, top, report)
 
 
-def _check_name(name: str, device: Any, holders: Dict[Any, str], top: Record, report: Report) -> None:
+def _check_name(name: str, link: Record, holders: Dict[of_disks.Place, str], top: Record, report: Report) -> None:
     """Partitions are known by name: one that only beats must not be taken for a vote, nor for a node."""
-    mark, holder = top.record("links").names[name], holders.get(device)
+    mark = top.record("links").names[name]
+    found = {holders.get(place) for place in of_disks.places(link, top.record("nodes").names)}
+    holder = next((one for one in found if one not in (None, name)), name if name in found else None)
     if holder not in (None, name):
-        report.say(mark, f"device {device} of link {name} is that of holder {holder}",
+        report.say(mark, f"device {of_disks.told(link)} of link {name} is that of holder {holder}",
                    f"give both one name, or leave the link out: holder {holder} carries the pulse by itself")
-    elif name in top.record("nodes").names or holder is None and name in holders.values():
+    elif holder and None in found:
+        report.say(mark, f"link {name} and holder {name} are one partition on some nodes, and two on others",
+                   "write the same devices, or leave the link out: the holder carries the pulse by itself")
+    elif name in top.record("nodes").names or holder is None and name in top.record("quorum").record("holders").names:
         other = "node" if name in top.record("nodes").names else "holder"
         report.say(mark, f"link {name} has the name of a {other}, which is another thing", "choose another name")
 
 
-def _once(known: Dict[Any, Tuple[str, Mark]], at: Any, name: str, mark: Mark, report: Report) -> None:
-    if at in known:
-        device = at if isinstance(at, str) else at[1]
-        report.say(mark, f"device {device} of link {name} is link {known[at][0]}'s already, line {known[at][1].line}",
+def _once(known: Dict[of_disks.Place, Tuple[str, Mark]], at: of_disks.Place, name: str, mark: Mark,
+          report: Report) -> bool:
+    """Was the device another link's already? Then that is said."""
+    before = known.get(at)
+    if before is not None:
+        report.say(mark, f"device {at[1]} of link {name} is link {before[0]}'s already, line {before[1].line}",
                    "give every link a device of its own")
     known[at] = (name, mark)
+    return before is not None
 
 
 def _check_serial(name: str, link: Record, top: Record, lines: Dict[Any, Tuple[str, Mark]], report: Report) -> None:
@@ -133,7 +143,7 @@ def build(links: Record) -> Mapping[str, Link]:
 def _link(name: str, link: Record) -> Link:
     kind = str(link.value("type"))
     if kind == "disk":
-        return DiskLink(name, str(link.value("device")))
+        return DiskLink(name, *of_disks.of(link))
     if kind == "serial":
         ends = [str(node.value) for node in link.value("nodes")]
         devices = {node: str(found.value) for node, found in link.record("devices").items()}

@@ -10,7 +10,7 @@ THREE = TWO.replace("links:", "  n3: {addresses: [10.0.0.3, 10.1.0.3]}\nlinks:")
 FOUR = THREE.replace("links:", "  n4: {addresses: [10.0.0.4, 10.1.0.4]}\nlinks:")
 PING = TWO + "quorum: {arbiter: ping, targets: [10.0.0.254, 10.0.0.253]}\n"
 ZOOKEEPER = TWO + ("ledger: zookeeper\nzookeeper: {servers: ['10.9.0.1:2181', '10.9.0.2:2181', '10.9.0.3:2181'], "
-                    "user: sundog, password_file: /etc/sundog/zk}\n")
+                    "user: sundog, password_file: /etc/sundog/zk, tls: {certificate: /etc/sundog/zk.pem}}\n")
 DISK = TWO + "quorum: {holders: {d1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}\n"
 DISKS = THREE + ("quorum: {holders: {d1: {type: disk, device: /dev/rdsk/c0t5d0s6}, "
                  "d2: {type: disk, device: /dev/rdsk/c0t6d0s6}}}\n")

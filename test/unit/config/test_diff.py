@@ -26,6 +26,7 @@ groups:
   web: {nodes: [n1, n2], resources: {data: {type: zpool, pool: web}, zone: {type: zone, zone: z, config: z.cfg}}}
   db: {nodes: [n1, n2], resources: {data: {type: zpool, pool: db}}}
 """
+SERIAL = "com1: {type: serial, nodes: [n1, n2], device: /dev/cua/a}"
 NOTHING = Diff((), (), (), (), (), ())
 
 
@@ -48,9 +49,9 @@ def test_a_comment_and_another_order_of_keys_change_nothing() -> None:
     ("db: {nodes: [n1, n2]", "db: {nodes: [n2, n1]", "preference", ("db",)),
     ("db: {nodes", "db: {failback: automatic, nodes", "preference", ("db",)),
     ("groups:", "recovery: {window: 2h}\ngroups:", "live", ("recovery",)),
-    ("10.0.0.2", "10.0.0.3", "fixed", ("nodes",)),
-    ("type: lan,", "type: lan, port: 9,", "fixed", ("links",)),
-    ("groups:", "timing: {timeout: 3s}\ngroups:", "fixed", ("timing",)),
+    ("10.0.0.2", "10.0.0.3", "live", ("nodes",)),
+    ("type: lan,", "type: lan, port: 9,", "live", ("links",)),
+    ("groups:", "timing: {timeout: 3s}\ngroups:", "live", ("timing",)),
     ("groups:", "quorum: {holders: {d: {type: disk, device: /dev/x}}}\ngroups:", "live", ("quorum",)),
     ("[10.0.0.2]}", "[10.0.0.2], votes: 0}", "live", ("votes",)),
     ("shop", "shop2", "fixed", ("cluster",)),
@@ -62,3 +63,11 @@ def test_a_change_is_found_where_it_is(old: str, new: str, field: str, names: tu
 
 def test_a_changed_file_changes_the_group_that_names_it_only() -> None:
     assert diff(read(TEXT), read(TEXT, "create -b\n")) == Diff((), (), ("web",), (), (), ())
+
+
+def test_a_node_that_comes_or_goes_with_its_line_is_no_fixed_section() -> None:
+    more = read(TEXT.replace("}}\nlinks", "}, n3: {addresses: [10.0.0.3]}}\nlinks").replace(
+        "/24}}", "/24}, " + SERIAL.replace("n2", "n3") + "}"))
+    for old, new, told in ((read(TEXT), more, "nodes added: n3"), (more, read(TEXT), "nodes taken out: n3")):
+        assert str(diff(old, new)) == told and not diff(old, new).fixed
+    assert diff(read(TEXT), read(TEXT.replace("/24}}", "/24}, " + SERIAL + "}"))).heartbeats == ("links",)

@@ -28,30 +28,21 @@ class Within(Duration):
     """How long a probe may find nothing but trouble."""
     kind = "a time for a probe"
     example = "30s or 2m; from 5s to 1h"
-
-    @classmethod
-    def objection(cls, text: str) -> str:
-        return super().objection(text) or ("" if 5 <= Duration(text).seconds <= 3600 else "it is out of bounds")
+    least_s, most_s = 5, 3600
 
 
 class Stop(Duration):
-    """How long the groups of a node that is leaving may take; svc.startd kills the coordinator after 30 min."""
+    """How long the groups of a node that is leaving may take."""
     kind = "a time for a shutdown"
     example = "5m; from 10s to 29m"
-
-    @classmethod
-    def objection(cls, text: str) -> str:
-        return super().objection(text) or ("" if 10 <= Duration(text).seconds <= 1740 else "it is out of bounds")
+    least_s, most_s = 10, 1740
 
 
 class Period(Duration):
     """The watchdog's own deadline; IPMI 2.0 (27.6) counts 16 bits of 100 ms."""
     kind = "a watchdog's time"
     example = "30s; from 5s to 1h"
-
-    @classmethod
-    def objection(cls, text: str) -> str:
-        return super().objection(text) or ("" if 5 <= Duration(text).seconds <= 3600 else "it is out of bounds")
+    least_s, most_s = 5, 3600
 
 
 class Reserve(Size):
@@ -96,7 +87,7 @@ SECTION = Section({
 
 
 def default_period_s(timeout_s: float) -> float:
-    """Several times L, so that failfast comes first and the strokes cost little (docs/daemon.md)."""
+    """Several times L, so that failfast comes first and the strokes cost little (docs/reference/daemons.md)."""
     return max(20.0, 5 * timeout_s)
 
 

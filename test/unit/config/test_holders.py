@@ -11,18 +11,22 @@ from typing import Any, Dict, List
 import pytest
 
 from sundog.cli.check import votes
-from sundog.cli.here import holder_objections
-from sundog.config.model import WitnessHolder, ZooKeeperHolder
+from sundog.cli.here.lacks import holder_objections
+from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.config.witness import Settings
 from sundog.config.witness import examine as examine_witness
-from sundog.daemon.holders import maker
+from sundog.daemon.holders.workers import maker
 from sundog.errors import ConfigProblem
 from unit.two_nodes import TWO, WITNESS, cluster, read
 
 ENSEMBLE = TWO + ("ledger: zookeeper\nzookeeper: {servers: ['10.9.0.1:2181', '10.9.0.2:2181', '[fd00::3]:2181'], "
-                   "user: sundog, password_file: /etc/sundog/zk}\n")
+                   "user: sundog, password_file: /etc/sundog/zk, tls: {certificate: /etc/sundog/zk.pem}}\n")
 DISK = TWO + "quorum: {holders: {%s: {type: disk, device: %s}}}\n"
 BEAT = TWO + "  %s: {type: disk, device: %s}\n"
+
+
+DEVICES = TWO + "quorum: {holders: {d1: {type: disk, devices: {%s}}}}\n"
+EACH = "n1: /dev/rdsk/c1t5d0s6, n2: /dev/rdsk/c3t5d0s6"
 
 
 def said(text: str) -> str:
@@ -37,7 +41,8 @@ def test_a_witness_is_the_third_vote_of_two_nodes() -> None:
 def test_an_ensemble_votes_alone() -> None:
     made = cluster(ENSEMBLE)
     assert dict(made.holders) == {"zookeeper": ZooKeeperHolder(
-        "zookeeper", ("10.9.0.1:2181", "10.9.0.2:2181", "[fd00::3]:2181"), "/sundog", "sundog", "/etc/sundog/zk")}
+        "zookeeper", ("10.9.0.1:2181", "10.9.0.2:2181", "[fd00::3]:2181"), "/sundog", "sundog", "/etc/sundog/zk",
+        "/etc/sundog/zk.pem")}
     assert {node.votes for node in made.nodes.values()} == {0}
     assert said(ENSEMBLE) == ""
 
@@ -56,8 +61,11 @@ def test_an_ensemble_votes_alone() -> None:
     (ENSEMBLE.replace("10.9.0.2:2181", "10.9.0.1:2181"), "error: zookeeper.servers names a server twice"),
     (ENSEMBLE.replace("10.9.0.2:2181", "zk2:2181"), "it is neither IPv4 nor IPv6"),
     (ENSEMBLE.replace("10.9.0.2:2181", "10.9.0.2"), "it has no port"),
-    (ENSEMBLE.replace(", password_file: /etc/sundog/zk", ""), "error: zookeeper has only one of user and password"),
-    (ENSEMBLE.replace(", user: sundog, password_file: /etc/sundog/zk", ""), "risk: zookeeper without user"),
+    (ENSEMBLE.replace(", password_file: /etc/sundog/zk,", ","), "error: zookeeper has only one of user and password"),
+    (ENSEMBLE.replace(", user: sundog, password_file: /etc/sundog/zk,", ","), "risk: zookeeper without user"),
+    (ENSEMBLE.replace(", tls: {certificate: /etc/sundog/zk.pem}", ""),
+     "risk: zookeeper without tls: its password can be read on the network"),
+    (ENSEMBLE.replace("certificate:", "client:"), "error: zookeeper.tls has no 'certificate'"),
     (ENSEMBLE.replace("{servers", "{path: /zookeeper/x, servers"), "no cluster can keep its own there"),
     (TWO + "ledger: etcd\n", "ledger"),
     (DISK % ("n1", "/dev/rdsk/c0t1d0s6"), "c.yaml:8:20: error: holder n1 has the name of a node; choose another name"),
@@ -69,9 +77,38 @@ def test_an_ensemble_votes_alone() -> None:
     (BEAT % ("n2", "/dev/rdsk/c0t1d0s6"), "error: link n2 has the name of a node, which is another thing"),
     (BEAT % ("w1", "/dev/rdsk/c0t1d0s6") + WITNESS[len(TWO):], "error: link w1 has the name of a holder"),
     (WITNESS.replace("10.9.0.9", "fe80::9"), "it is link-local"),
+    (TWO + "quorum: {holders: {d1: {type: disk}}}\n", "c.yaml:8:24: error: quorum.holders.d1 has no 'device'; "),
+    (DEVICES % "n1: /dev/rdsk/c1t5d0s6", "c.yaml:8:37: error: quorum.holders.d1 has no device on n2; add 'n2: …'"),
+    (DEVICES % f"{EACH}, n9: /dev/rdsk/c3t5d0s6", "there is no node n9; nodes are"),
+    (DEVICES % "n1: /dev/dsk/c1t5d0s6, n2: /dev/rdsk/c3t5d0s6", "it is the block device"),
+    (DEVICES.replace("devices", "device: /dev/rdsk/c1t5d0s6, devices") % EACH,
+     "quorum.holders.d1 has both device and devices"),
+    (DEVICES.replace("}}}\n", "}, d2: {type: disk, device: /dev/rdsk/c3t5d0s6}}}\n") % EACH,
+     "device /dev/rdsk/c3t5d0s6 of holder d2 is d1's already, line 8"),
+    (DEVICES.replace("}}}\n", "}, d2: {type: disk, device: /dev/rdsk/c3t5d0s5}}}\n") % EACH,
+     "holders d1 and d2 are both on disk c3t5d0: they fail together"),
+    (BEAT % ("d1", "/dev/rdsk/c1t5d0s6") + DEVICES[len(TWO):] % EACH,
+     "c.yaml:8:3: error: link d1 and holder d1 are one partition on some nodes, and two on others"),
+    (BEAT % ("d2", "/dev/rdsk/c1t5d0s6") + DEVICES[len(TWO):] % EACH,
+     "device /dev/rdsk/c1t5d0s6 of link d2 is that of holder d1"),
 ])
 def test_a_mistake_is_said_with_its_place_and_what_to_do(text: str, what: str) -> None:
     assert what in said(text)
+
+
+def test_a_partition_may_have_another_path_on_each_node() -> None:
+    links = f"  d1: {{type: disk, devices: {{{EACH}}}}}\n"
+    links += links.replace("d1", "d2").replace("s6", "s5")
+    made = cluster(TWO + links + DEVICES[len(TWO):] % EACH)
+    holder = made.holders["d1"]
+    assert isinstance(holder, DiskHolder)
+    assert [holder.on(node) for node in ("n1", "n2")] == ["/dev/rdsk/c1t5d0s6", "/dev/rdsk/c3t5d0s6"]
+    assert list(made.beating) == ["d2"] and made.beating["d2"].on("n2") == "/dev/rdsk/c3t5d0s5"
+    # Controllers may change places: each host numbers them by itself.
+    crossed = "}, d2: {type: disk, devices: {n1: /dev/rdsk/c3t5d0s6, n2: /dev/rdsk/c1t5d0s6}}}}\n"
+    assert said(DEVICES.replace("}}}}\n", "}" + crossed) % EACH).startswith("c.yaml:2:1: warning: 4 votes")
+    same = cluster(DEVICES % EACH.replace("c3", "c1"))
+    assert dict(same.holders) == {"d1": DiskHolder("d1", "/dev/rdsk/c1t5d0s6")}
 
 
 def test_check_says_who_votes_and_what_that_is_good_for() -> None:
@@ -86,13 +123,15 @@ def test_check_here_names_a_witness_that_is_not_reached_and_a_password_that_is_n
     assert unreached.startswith("witness w1: 127.0.0.1 port 1 takes no connection from here")
     found = holder_objections(ZooKeeperHolder("zookeeper", ("127.0.0.1:1",), "/s", "sundog", "/none"))
     assert "password file /none" in found[0] and "ZooKeeper server: 127.0.0.1 port 1" in found[1]
+    secure = ZooKeeperHolder("zookeeper", ("127.0.0.1:1",), certificate="/none.pem")
+    assert "zookeeper.tls: /none.pem: " in holder_objections(secure)[0]
 
 
 def test_without_kazoo_the_check_and_the_start_say_so(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "kazoo.client", None)
     assert "kazoo, which is not installed" in holder_objections(ZooKeeperHolder("zookeeper", ()))[0]
     with pytest.raises(ConfigProblem, match="pip install kazoo"):
-        maker(asyncio.new_event_loop(), cluster(ENSEMBLE), "n1", bytes(32), True, None, print, print)       # type: ignore[arg-type]
+        maker(asyncio.new_event_loop(), cluster(ENSEMBLE), "n1", bytes(32), True, None, print, print, None)  # type: ignore[arg-type]
 
 
 GOOD = """listen: 10.9.0.9:3122
@@ -123,11 +162,11 @@ def test_a_mistake_in_the_file_of_a_witness_is_said_at_its_place(old: str, new: 
 @pytest.mark.parametrize("text", ["", "# nothing\n"])
 def test_an_empty_file_of_a_witness_is_told_how_such_a_file_begins(text: str) -> None:
     [problem] = examine_witness(text, "w.yaml")[1]
-    assert problem.remedy == "begin with 'listen: ADDRESS:PORT'; see docs/witness.md"
+    assert problem.remedy == "begin with 'listen: ADDRESS:PORT'; see docs/reference/witness.md"
 
 
 def sundogd(*arguments: str) -> "subprocess.CompletedProcess[str]":
-    lib = str(Path(__file__).parents[2] / "lib")
+    lib = str(Path(__file__).parents[3] / "lib")
     return subprocess.run([sys.executable, "-m", "sundog.daemon.start", *arguments], capture_output=True, text=True,
                           env={"PYTHONPATH": lib}, timeout=60, check=False)
 

@@ -28,7 +28,7 @@ def errors(section):
 
 def test_what_is_left_out_has_the_defaults():
     assert read().cluster.protection == Protection()
-    assert Protection().expiry == "reset" and Protection().shutdown_s == 300
+    assert Protection().expiry == "panic" and Protection().shutdown_s == 300
 
 
 def test_one_controller_for_two_nodes_is_an_error():
@@ -84,4 +84,4 @@ def test_a_watchdog_that_would_come_before_failfast_is_refused():
 
 
 def test_it_changes_while_the_cluster_runs():
-    assert diff(read().cluster, read("protection: {expiry: panic}\n").cluster).live == ("protection",)
+    assert diff(read().cluster, read("protection: {expiry: reset}\n").cluster).live == ("protection",)

@@ -1,0 +1,20 @@
+"""Codes of rights and of the console's own journal."""
+from typing import Dict
+
+from sundog.codes.code import ERROR, NOTICE, WARNING, Code
+
+ACCESS: Dict[str, Code] = {
+    "DENIED": Code(
+        310, NOTICE, "the node that was asked",
+        "a user asked for a change without the right to it; at most ten entries a minute for each uid",
+        "if the user is to have it: `sundog allow USER GROUP`"),
+    "REQUEST-FAILED": Code(
+        311, ERROR, "the node that was asked", "a defect of Sundog ended a user's request; the coordinator goes on",
+        "report it, with the archive of `sundog collect`"),
+    "LOGIN": Code(312, NOTICE, "console", "a user has logged in, and from where"),
+    "LOGIN-FAILED": Code(
+        313, WARNING, "console", "a login or a token was refused, and why",
+        "if they are many, close port 3123 to that address"),
+    "LOGOUT": Code(314, NOTICE, "console", "a user has logged out"),
+    "CONSOLE-ACTION": Code(315, NOTICE, "console", "who asked which cluster for what, from where, and how it ended"),
+}

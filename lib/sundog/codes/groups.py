@@ -1,0 +1,77 @@
+"""Codes of a group's way."""
+from typing import Dict
+
+from sundog.codes.code import ERROR, NOTICE, WARNING, Code
+
+GROUPS: Dict[str, Code] = {
+    "ASSIGNED": Code(
+        25, NOTICE, "leader",
+        "the ledger gives a group to a node, after a confirmed stop or for the first time"),
+    "TAKEOVER": Code(
+        26, WARNING, "leader",
+        "the ledger gives a group to a node because its owner cannot write any more; the text says what proves it."
+        " The pool may be imported by force",
+        "find out what became of its last owner: its console, /var/adm/messages, `sundog log` there"),
+    "MOVE": Code(27, NOTICE, "leader", "a group is stopped where it is, to be started on another node"),
+    "STOPPING": Code(28, NOTICE, "leader", "a group is to stop, for an operator or after a failure"),
+    "OFFLINE": Code(
+        29, NOTICE, "leader",
+        "a group runs nowhere; the text says why, node by node if none could run it",
+        "if no node could run it: `sundog explain GROUP` has the reason of each"),
+    "BLOCKED": Code(
+        30, ERROR, "leader",
+        "a group does not stop: it starts nowhere else until its owner is gone or an operator has cleared it",
+        "end who holds it up on its owner, then `sundog group clear GROUP`, or reset that host"),
+    "GROUP-STARTING": Code(31, NOTICE, "owner", "a group's instances are being enabled"),
+    "GROUP-ONLINE": Code(32, NOTICE, "owner", "all instances of a group are online"),
+    "POOL-REGUID": Code(
+        33, NOTICE, "owner",
+        "a pool has got another GUID while it was online, by `zpool reguid`; the cluster knows it by that from now"
+        " on"),
+    "GROUP-STOPPING": Code(34, NOTICE, "owner", "a group's instances are being disabled"),
+    "GROUP-STOPPED": Code(35, NOTICE, "owner", "every instance of a group was seen disabled"),
+    "GROUP-FAILED": Code(
+        36, ERROR, "owner",
+        "a group did not start, or not wholly; it is stopped here and goes elsewhere",
+        "read the log of the resource that failed there: `svcs -xv`, `svcs -L FMRI`"),
+    "RESOURCE-ILL": Code(
+        37, WARNING, "owner",
+        "a resource runs and does not serve, or SMF has given it up; says why",
+        "nothing, if RESOURCE-WELL follows; else read the resource's log: `svcs -L FMRI`"),
+    "RESTARTING": Code(38, NOTICE, "owner", "a resource that is ill is restarted, with what needs it"),
+    "RESTART-FAILED": Code(
+        39, ERROR, "owner",
+        "a restart of a resource that is ill has not worked",
+        "read the resource's log: `svcs -L FMRI`"),
+    "RESOURCE-WELL": Code(40, NOTICE, "owner", "a resource that was ill serves again"),
+    "GROUP-ILL": Code(
+        41, ERROR, "leader",
+        "a group serves not or not wholly, restarts do not help, and it stays where it is; says why",
+        "mend what the text names; `sundog explain GROUP` says why it does not move"),
+    "GROUP-WELL": Code(42, NOTICE, "leader", "a group that was ill serves again, where it stayed"),
+    "GROUP-KEPT": Code(
+        43, WARNING, "owner",
+        "a stop for an operator, or for a better place, was given up: somebody uses the group; all of it goes on",
+        "ask those who use it to leave, or insist: `sundog group move GROUP --anyway`"),
+    "STAYS": Code(
+        44, WARNING, "leader",
+        "an operator's move or stop was given up, as somebody uses the group there; says where it stays",
+        "ask those who use it to leave, or insist: `sundog group move GROUP --anyway`"),
+    "STOP-FAILED": Code(
+        45, ERROR, "owner",
+        "an instance would not stop",
+        "end what holds it up: `svcs -L FMRI` has what the stop method said"),
+    "SELF-FENCING": Code(
+        46, ERROR, "owner",
+        "the host resets itself: because something would not stop (`on_stop_failed: fence`), or because it was "
+        "paused and the cluster has gone on without it",
+        "find out what would not stop, or what paused the host; it joins again after its boot"),
+    "ADOPTED": Code(47, NOTICE, "owner", "the daemon has started and found a group running"),
+    "PERMIT-REFUSED": Code(
+        48, WARNING, "the node",
+        "a start method asked and was refused; the text says why",
+        "start groups by `sundog group online`, not their instances by svcadm"),
+    "REQUEST-REFUSED": Code(49, WARNING, "the node", "what svcadm asked for was refused", "do what the text says"),
+    "SUSPENDED-DOWN": Code(
+        116, ERROR, "leader", "a suspended group is down with its host, and starts nowhere", "`sundog resume`"),
+}

@@ -1,0 +1,110 @@
+"""An overlay turns one cluster's configuration into the next one's: other names and addresses, all else as written.
+
+All replacements are made in one pass, so two names may be exchanged. Comments and layout stay.
+"""
+import re
+from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
+from typing import Dict, List, Mapping, NamedTuple, Optional, Set, Tuple, Union
+
+from yaml.nodes import MappingNode, Node, ScalarNode
+
+from sundog.config.tree import compose
+from sundog.errors import ConfigProblem
+
+KEYS = ("cluster", "names", "addresses")
+_ADDRESS = r"(?<![\w.])(?:\d{1,3}\.){3}\d{1,3}(?!\w|\.\d)|(?<![\w:])(?:[0-9a-fA-F]{0,4}:){2,7}[0-9a-fA-F]{0,4}(?![\w:])"
+
+Network = Union[IPv4Network, IPv6Network]
+
+
+class Result(NamedTuple):
+    """`kept`: the addresses that the overlay does not cover."""
+    source: str
+    files: Dict[str, str]
+    kept: List[str]
+
+
+class Overlay:
+    """Everything raises ConfigProblem, with the line of the overlay `name`."""
+
+    def __init__(self, text: str, name: str) -> None:
+        self._name, self._cluster = name, ""
+        self._names: Dict[str, str] = {}
+        self._networks: Dict[Network, Network] = {}
+        self._unused: Dict[object, Node] = {}
+        self._kept: Set[str] = set()
+        for key, value in self._pairs(compose(text, name, f"its keys are {', '.join(KEYS)}")):
+            if key.value not in KEYS:
+                raise self._wrong(key, f"unknown key {key.value!r}", f"an overlay has {', '.join(KEYS)}")
+            if key.value == "cluster":
+                self._cluster = self._word(value)
+            else:
+                for old, new in self._pairs(value):
+                    (self._add_name if key.value == "names" else self._add_network)(old, new)
+
+    def over(self, source: str, files: Mapping[str, str]) -> Result:
+        """`source` is a valid configuration."""
+        text = self._replaced(source)
+        others = {self._replaced(name): self._replaced(content) for name, content in files.items()}
+        for unused in self._unused.values():
+            raise self._wrong(unused, f"the configuration has no {unused.value}", "correct it, or remove the line")
+        for key, value in compose(text, "cluster.yaml").value:
+            if key.value == "cluster" and self._cluster:
+                text = text[:value.start_mark.index] + self._cluster + text[value.end_mark.index:]
+        return Result(text, others, sorted(self._kept))
+
+    def _add_name(self, old: Node, new: Node) -> None:
+        self._names[old.value], self._unused[old.value] = self._word(new), old
+
+    def _add_network(self, old: Node, new: Node) -> None:
+        try:
+            before, after = ip_network(old.value), ip_network(self._word(new))
+        except ValueError as error:
+            raise self._wrong(old, str(error), "write 10.0.0.0/24 for a network, 10.0.0.9 for an address") from error
+        if (before.version, before.prefixlen) != (after.version, after.prefixlen):
+            raise self._wrong(old, f"{before} and {after} differ in size", "give both the same prefix length")
+        self._networks[before], self._unused[before] = after, old
+
+    def _replaced(self, text: str) -> str:
+        names = (rf"(?<![\w-]){re.escape(name)}(?![\w-])" for name in sorted(self._names, key=len, reverse=True))
+        return re.sub("|".join((*names, _ADDRESS)), lambda found: self._counterpart(found[0]), text)
+
+    def _counterpart(self, word: str) -> str:
+        if word in self._names:
+            self._unused.pop(word, None)
+            return self._names[word]
+        address = _address(word)
+        if address is None:
+            return word
+        network = max((one for one in self._networks if address in one), key=lambda one: one.prefixlen, default=None)
+        if network is None:
+            self._kept.update(() if address.is_loopback or address.is_unspecified else (word,))
+            return word
+        self._unused.pop(network, None)
+        return str(self._networks[network][int(address) - int(network[0])])
+
+    def _pairs(self, node: Node) -> List[Tuple[Node, Node]]:
+        if not isinstance(node, MappingNode):
+            raise self._wrong(node, "a mapping is expected", "write 'old: new' on each line")
+        seen = set()
+        for key, _ in node.value:
+            if self._word(key) in seen:
+                raise self._wrong(key, f"{key.value} is given twice", "keep one")
+            seen.add(key.value)
+        return list(node.value)
+
+    def _word(self, node: Node) -> str:
+        if not isinstance(node, ScalarNode) or not re.fullmatch(r"[\w./:@+-]+", node.value):
+            raise self._wrong(node, "one word is expected", "use letters, digits and . / : @ + - _")
+        return str(node.value)
+
+    def _wrong(self, node: Node, what: str, remedy: str) -> ConfigProblem:
+        return ConfigProblem(f"{self._name}:{node.start_mark.line + 1}: {what}", remedy)
+
+
+def _address(word: str) -> Optional[Union[IPv4Address, IPv6Address]]:
+    """None for what only looks like one: a time of day, a MAC address."""
+    try:
+        return ip_address(word)
+    except ValueError:
+        return None

@@ -1,0 +1,47 @@
+"""Alerts: who is told of incidents, and how. What each type has besides is in sundog/alert/."""
+from typing import Dict, Mapping, Tuple
+
+from sundog.config.fields import Name, Word, quoted
+from sundog.config.model import Alert
+from sundog.config.shape import Key, ListOf, Record, Report, Scalar, nearest
+from sundog.kinds import ALERTS
+
+
+class News(Word):
+    """What an incident can come to."""
+    kind = "something that an alert tells of"
+    allowed = ("moved", "down", "well", "host-lost", "no-host", "warning")
+
+
+#: What every alert has.
+KEYS: Mapping[str, Key] = {"when": Key(ListOf(Scalar(News), least=1)), "groups": Key(ListOf(Scalar(Name), least=1))}
+
+
+def check(top: Record, report: Report) -> None:
+    """Is each group there that an alert is for, and do its keys go together?"""
+    groups = top.record("groups").names
+    for alert, params in top.record("alerts").records():
+        conflict = ALERTS.hook(str(params.value("type")), "conflict") if "type" in params else None
+        if conflict and conflict(params.names):
+            report.say(params.mark, f"alert {alert}: {conflict(params.names)}", "see docs/reference/alerts.md")
+        for found in params.value("groups", ()):
+            if found.value not in groups:
+                near = nearest(found.value, groups)
+                report.say(found.mark, f"alert {alert} is for group {quoted(found.value)}, which there is not",
+                           f"did you mean '{near}'?" if near else f"groups are {', '.join(groups)}")
+
+
+def build(given: Record) -> Dict[str, Alert]:
+    return {name: _alert(name, params) for name, params in given.records()}
+
+
+def _alert(name: str, params: Record) -> Alert:
+    own: Dict[str, object] = {
+        key: tuple(one.value for one in found.value) if isinstance(found.value, tuple) else found.value
+        for key, found in params.items() if key != "type" and key not in KEYS}
+    kind = str(params.value("type"))
+    return Alert(name, kind, ALERTS.module(kind).Params(**own), _words(params, "when"), _words(params, "groups"))
+
+
+def _words(params: Record, key: str) -> Tuple[str, ...]:
+    return tuple(str(one.value) for one in params.value(key, ()))

@@ -1,0 +1,74 @@
+"""`cluster_links`: the events that this cluster sends to others, and what it does about theirs."""
+from typing import Any, Dict, Iterable, Tuple
+
+from sundog.config.fields import AbsPath, Address, Command, Name, Word, quoted
+from sundog.config.model import ClusterLink, Reaction, Trigger
+from sundog.config.shape import Found, Integer, Key, ListOf, Named, Record, Report, Scalar, Section, nearest
+
+PORT = 3125
+
+
+class Change(Word):
+    """Of a group."""
+    allowed = ("online", "offline")
+
+
+SECTION = Named(Section({
+    "key_file": Key(Scalar(AbsPath), True, "the key that both clusters share"),
+    "addresses": Key(ListOf(Scalar(Address), least=1), False, "hosts of the other cluster"),
+    "port": Key(Integer(1, 65535), False, "the TCP port on both sides"),
+    "listen": Key(ListOf(Scalar(Address), least=1), False, "where this cluster takes events"),
+    "send": Key(Named(Section({"group": Key(Scalar(Name), True), "when": Key(Scalar(Change))}))),
+    "receive": Key(Named(Section({"groups": Key(ListOf(Scalar(Name), least=1), True), "restart": Key(Scalar(Name)),
+                                  "run": Key(Scalar(Command))}))),
+}))
+
+
+def check(top: Record, report: Report, cluster_key: str) -> None:
+    """`cluster_key`: the cluster's own key file, where the configuration names none."""
+    groups = top.record("groups")
+    for name, link in top.record("cluster_links").records():
+        if name == top.value("cluster"):
+            report.say(link.mark, f"cluster link {name} has this cluster's own name", "name it as the other cluster")
+        if link.value("key_file") == top.value("key_file", cluster_key):
+            report.say(link["key_file"].mark, f"cluster link {name} has the cluster's own key, which would give the "
+                       "other cluster root's rights here", "make a key for the link alone")
+        if "addresses" not in link.names and ("send" in link.names or "receive" not in link.names):
+            report.say(link.mark, f"cluster link {name} has no addresses to send to", f"list the hosts of {name}")
+        for event, trigger in link.record("send").records():
+            if "group" in trigger:
+                _exists(trigger["group"], groups.names, f"event {event}: there is no group", report)
+        for event, reaction in link.record("receive").records():
+            _check_reaction(event, reaction, groups, report)
+
+
+def _check_reaction(event: str, reaction: Record, groups: Record, report: Report) -> None:
+    if ("restart" in reaction.names) == ("run" in reaction.names):
+        report.say(reaction.mark, f"event {event} needs one of restart and run", "name a resource, or a command")
+    for group in reaction.value("groups", ()):
+        if _exists(group, groups.names, f"event {event}: there is no group", report) and "restart" in reaction:
+            _exists(reaction["restart"], groups.record(group.value).record("resources").names,
+                    f"event {event}: group {group.value} has no resource", report)
+
+
+def _exists(found: Found, names: Iterable[str], what: str, report: Report) -> bool:
+    known = list(names)
+    if found.value not in known:
+        near = nearest(found.value, known)
+        report.say(found.mark, f"{what} {quoted(found.value)}",
+                   f"did you mean '{near}'?" if near else f"there are: {', '.join(known) or 'none'}")
+    return found.value in known
+
+
+def build(given: Record) -> Dict[str, ClusterLink]:
+    return {name: ClusterLink(
+        name, str(link.value("key_file")), _texts(link.value("addresses", ())), link.value("port", PORT),
+        _texts(link.value("listen", ())),
+        {event: Trigger(str(one.value("group")), str(one.value("when", "online")))
+         for event, one in link.record("send").records()},
+        {event: Reaction(_texts(one.value("groups")), str(one.value("restart", "")), str(one.value("run", "")))
+         for event, one in link.record("receive").records()}) for name, link in given.records()}
+
+
+def _texts(found: Iterable[Any]) -> Tuple[str, ...]:
+    return tuple(dict.fromkeys(str(one.value) for one in found))

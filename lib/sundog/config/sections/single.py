@@ -1,0 +1,50 @@
+"""`mode: single`: one host without links, vote holders or fence devices. Its node is named after the cluster."""
+from dataclasses import replace
+
+from yaml.nodes import MappingNode, Node
+
+from sundog.config.fields import Word
+from sundog.config.shape import Found, Named, Record, Report, Section
+
+SINGLE = "single"
+OF_CLUSTERS = ("nodes", "links", "quorum", "ledger", "zookeeper", "fence", "on_double_owner")
+
+
+class Mode(Word):
+    allowed = ("cluster", SINGLE)
+
+
+def shape_for(tree: Node, top: Section) -> Section:
+    """`top`, without the need for nodes and links if the file says `mode: single`."""
+    if not isinstance(tree, MappingNode) or ("mode", SINGLE) not in [(key.value, one.value) for key, one in tree.value]:
+        return top
+    groups = top.keys["groups"]
+    assert isinstance(groups.shape, Named) and isinstance(groups.shape.item, Section)
+    groups = replace(groups, shape=replace(groups.shape, item=_relaxed(groups.shape.item)))
+    return _relaxed(replace(top, keys={**top.keys, "groups": groups}))
+
+
+def _relaxed(section: Section) -> Section:
+    return replace(section, keys={name: replace(key, required=False) if name in OF_CLUSTERS else key
+                                  for name, key in section.keys.items()})
+
+
+def is_on(top: Record) -> bool:
+    return bool(top.value("mode") == SINGLE)
+
+
+def complete(top: Record, report: Report) -> None:
+    """Refuse what only clusters have, and put the one node in, so that all other checks apply unchanged."""
+    if not is_on(top):
+        return
+    groups = [group for _, group in top.record("groups").records()]
+    for record, key in [*((top, key) for key in OF_CLUSTERS), *((group, "nodes") for group in groups)]:
+        if key in record.names:
+            report.say(record.names.pop(key), f"'{key}' has no meaning in single mode, which has one host",
+                       "leave it out, or remove 'mode: single'")
+            record.pop(key, None)
+    name, mark = top.value("cluster", SINGLE), top["mode"].mark
+    node, nodes = Record(mark), Record(mark)
+    for record, key, value in ((node, "addresses", ()), (nodes, str(name), node), (top, "nodes", nodes),
+                               *((group, "nodes", (Found(name, mark, mark),)) for group in groups)):
+        record[key], record.names[key] = Found(value, mark, mark), mark

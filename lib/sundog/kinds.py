@@ -1,0 +1,155 @@
+"""The catalogue of types: a file in resource/, monitor/, fence/ or alert/ is a type, found by its name.
+
+A type's file has
+* `Params`, a NamedTuple: its keys in cluster.yaml, each annotated with a kind of word and what it is:
+  `pool: Annotated[PoolName, "the pool"]`, Optional[…] and Tuple[…, ...] of these too; a default makes a key optional;
+* `EXAMPLE`: itself as cluster.yaml has it; `TITLE`: what it is, in a few words;
+* `NEEDS`, where it needs more than Python: packages that its functions import when they are called;
+* the functions of its family (for a resource: sundog/resource/__init__.py).
+
+Another family is a `Family` here, and with it `schema.section_of` where the configuration has it, which need not import
+the folder, and one entry more in pkg/derived.py (its table) and test/unit/test_kinds.py.
+
+What the types share is here too. SMF methods import this page at every start: what is seldom needed it imports late.
+"""
+import os
+from enum import Enum
+from typing import Any, Dict, List, Mapping, NamedTuple, Tuple, get_args
+
+from sundog.errors import ConfigProblem, SundogError
+
+#: Where the daemon lays the files of the configuration.
+CARRIED = "/etc/sundog/files"
+
+
+class Permit(NamedTuple):
+    """The cluster's word that this node may start the group (rule 7). `force`: the last owner cannot write any more.
+
+    `known`: what tells the group's things from others of their name: "pool tank" -> its GUID.
+    """
+    epoch: int
+    force: bool
+    why: str
+    known: Mapping[str, str] = {}
+
+
+class Condition(Enum):
+    ONLINE = "online"
+    OFFLINE = "offline"
+    UNKNOWN = "unknown"
+    FAILED = "failed"
+
+
+#: What may help a resource that is ill: a restart here; another host, as this one cannot; the end of this one, as not
+#: even a stop works here.
+RESTART, MOVE, RESET = "restart", "move", "reset"
+
+
+class State(NamedTuple):
+    """How a resource is on this host, seen from the host itself; `detail` says what was seen.
+
+    `cure`: what may help where it is not online. `warning`: it serves, and an operator should know this all the same.
+    """
+    condition: Condition
+    detail: str = ""
+    cure: str = RESTART
+    warning: str = ""
+
+    def __str__(self) -> str:
+        text = f"{self.condition.value}: {self.detail}" if self.detail else self.condition.value
+        return f"{text}; {self.warning}" if self.warning else text
+
+
+class Problem(NamedTuple):
+    """Why this node could not run a resource now, and what to do about it."""
+    what: str
+    remedy: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.what}; {self.remedy}" if self.remedy else self.what
+
+
+def accept() -> str:
+    """The command that makes the cluster take what has another identity; with GROUP where its name is not known."""
+    _, ours, instance = os.environ.get("SMF_FMRI", "").partition("svc:/system/sundog/resource/")
+    return f"sundog group accept {instance.partition(':')[2].partition('.')[0] if ours else 'GROUP'}"
+
+
+class Family:
+    """The types of one folder. `called`: what a message calls one; `defaults`: what a type need not say of itself."""
+
+    def __init__(self, package: str, called: str, defaults: Mapping[str, Any] = {}) -> None:
+        self.package, self.called, self.defaults = package, called, defaults
+
+    def names(self) -> Tuple[str, ...]:
+        """A type for each file, with '-' for '_'; what they share lies in folders of its own."""
+        from pkgutil import iter_modules
+        found = iter_modules(_imported(self.package).__path__)
+        return tuple(sorted(one.name.replace("_", "-") for one in found if not one.ispkg))
+
+    def module(self, name: str) -> Any:
+        """The file of a type. Raises ConfigProblem."""
+        if name.replace("-", "").isalnum():
+            path = f"{self.package}.{name.replace('-', '_')}"
+            try:
+                found = _imported(path)
+            except ModuleNotFoundError as error:
+                if error.name != path:
+                    raise
+            else:
+                if hasattr(found, "Params"):
+                    return found
+        raise ConfigProblem(f"there is no {self.called} type '{name}'", "types are " + ", ".join(self.names()))
+
+    def parameters(self) -> Dict[str, type]:
+        """Type name -> its parameters class, as the configuration reads it."""
+        return {name: self.module(name).Params for name in self.names()}
+
+    def having(self, thing: str) -> Tuple[str, ...]:
+        """The types that hold such a thing, of which there is one in the cluster: "pool" (Field.exclusive)."""
+        from typing import get_type_hints
+        return tuple(name for name, params in self.parameters().items() for hint in get_type_hints(params).values()
+                     if any(getattr(kind, "exclusive", "") == thing for kind in (hint, *get_args(hint))))
+
+    def trait(self, name: str, trait: str) -> Any:
+        """What a type says of itself, or what holds for those that say nothing, or that this version has not."""
+        try:
+            return getattr(self.module(name), trait, self.defaults[trait])
+        except ConfigProblem:
+            return self.defaults[trait]
+
+    def hook(self, name: str, hook: str) -> Any:
+        """A function that a type may have, or None."""
+        return getattr(self.module(name), hook, None)
+
+    def lacking(self, name: str) -> List[Problem]:
+        """The packages that a type needs and this host has not."""
+        needs = getattr(self.module(name), "NEEDS", ())
+        if not needs:
+            return []
+        from importlib.util import find_spec
+        return [Problem(f"type {name} needs the Python package {one}, which this host has not",
+                        f"install it for the Python that runs Sundog: python3 -m pip install {one}")
+                for one in needs if find_spec(one) is None]
+
+
+MONITORS = Family("sundog.monitor", "monitor")
+ALERTS = Family("sundog.alert", "alert")
+FENCES = Family("sundog.fence", "fence device", {"BARS": False, "BY_HAND": False})
+
+
+def _imported(path: str) -> Any:
+    """importlib.import_module, without the time that importlib takes at each start of a method."""
+    return __import__(path, fromlist=["Params"])
+
+
+class CommandStatus(SundogError):
+    """A command of the operator came back with a failure, was ended, or did not come back in time."""
+
+
+class CommandRefused(CommandStatus):
+    """It ran to its end, and says that it failed."""
+
+
+class CommandAbsent(CommandRefused):
+    """The shell has not found it, or cannot run it."""

@@ -1,0 +1,144 @@
+"""A holder comes into the text of a configuration, or goes, and nothing else of the text changes."""
+import re
+from typing import Mapping, NamedTuple
+
+import pytest
+
+from sundog.config.edit import CannotEdit, with_holder, with_node, without_holder, without_node, without_work
+from sundog.config.load import parse
+from sundog.config.model import Cluster, NodeSpec
+
+HEAD = """\
+# the shop's cluster
+cluster: shop   # its name
+nodes: {n1: {addresses: [10.0.0.1]}, n2: {addresses: [10.0.0.2]}}
+links:
+  lan: {type: lan, network: 10.0.0.0/24}   # only one
+"""
+TAIL = """\
+# and the groups
+groups: {}
+"""
+SPEC = "{type: disk, device: /dev/rdsk/c2}"
+QUORUMS = {
+    "none": "",
+    "block": "quorum:\n  # third vote\n  holders:\n    disk1:   # old\n      type: disk\n"
+             "      device: /dev/rdsk/c1   # here\n    # no more\n\n",
+    "one line each": "quorum:\n  holders:\n    disk0: {type: disk, device: /dev/rdsk/c0}  # a\n"
+                     "    disk1: {type: disk, device: /dev/rdsk/c1}  # b\n",
+    "flow": "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c1}}, arbiter: none}\n",
+    "flow of two": "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c1},\n"
+                   "                   disk0: {type: disk, device: /dev/rdsk/c0}}}\n",
+    "no holders": "quorum:\n  arbiter: none   # none\n",
+    "empty holders": "quorum:\n  holders: {}\n  arbiter: none\n",
+    "flow without holders": "quorum: {arbiter: none}\n",
+    "holders in between": "quorum:\n  holders:\n    disk1: {type: disk, device: /dev/rdsk/c1}\n  arbiter: none\n",
+}
+WITH_DISK1 = [name for name, text in QUORUMS.items() if "disk1" in text]
+
+
+def read(text: str) -> Cluster:
+    types: Mapping[str, type] = {}
+    return parse(text, name="c.yaml", types=types, files={})
+
+
+@pytest.mark.parametrize("quorum", QUORUMS)
+@pytest.mark.parametrize("tail", ["", TAIL])
+def test_a_holder_is_added_and_every_word_that_was_there_is_there_still(quorum: str, tail: str) -> None:
+    text = HEAD + QUORUMS[quorum] + tail
+    new = with_holder(text, "disk2", SPEC)
+    before, after = read(text), read(new)
+    assert dict(after.holders).pop("disk2").device == "/dev/rdsk/c2"
+    assert {name: one for name, one in after.holders.items() if name != "disk2"} == before.holders
+    assert set(re.findall(r"[\w./'-]+", text)) <= set(re.findall(r"[\w./'-]+", new))
+    assert new.count("#") == text.count("#")
+
+
+@pytest.mark.parametrize("quorum", WITH_DISK1)
+def test_a_holder_is_taken_out_and_the_others_stay(quorum: str) -> None:
+    text = HEAD + QUORUMS[quorum] + TAIL
+    new = without_holder(text, "disk1")
+    assert set(read(new).holders) == set(read(text).holders) - {"disk1"}
+    assert new.startswith(HEAD) and new.endswith(TAIL)
+
+
+@pytest.mark.parametrize("quorum", QUORUMS)
+def test_what_was_added_can_be_taken_out_again(quorum: str) -> None:
+    text = HEAD + QUORUMS[quorum] + TAIL
+    assert read(without_holder(with_holder(text, "disk2", SPEC), "disk2")).holders == read(text).holders
+
+
+def test_a_holder_that_is_not_there_cannot_be_taken_out() -> None:
+    with pytest.raises(CannotEdit, match="no vote holder disk9"):
+        without_holder(HEAD + TAIL, "disk9")
+
+
+NODES = {
+    "flow": "nodes: {n1: {addresses: [10.0.0.1]}, n2: {addresses: [10.0.0.2]}}\n",
+    "one line each": "nodes:\n  n1: {addresses: [10.0.0.1]}   # first\n"
+                     "  n2: {addresses: [10.0.0.2]}   # second\n\n# end\n",
+    "block": "nodes:\n  n1:\n    addresses: [10.0.0.1]\n  n2:\n    addresses:\n    - 10.0.0.2   # last\n",
+}
+
+
+@pytest.mark.parametrize("nodes", NODES)
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+def test_a_node_is_added_after_the_others(nodes: str, newline: str) -> None:
+    text = HEAD.replace(NODES["flow"], NODES[nodes]).replace("\n", newline)
+    new = with_node(text, "n3", "{addresses: [10.0.0.3]}", "in the cellar")
+    assert read(new).nodes == {**read(text).nodes, "n3": NodeSpec("n3", ("10.0.0.3",))}
+    assert list(read(new).nodes) == ["n1", "n2", "n3"]
+    assert ("# in the cellar" in new) == (nodes != "flow")
+    added = [line for line in new.split("\n") if line not in text.split("\n")]
+    assert len(added) == 1 and new.count("#") == text.count("#") + (nodes != "flow")
+
+
+SITE = """\
+cluster: shop
+nodes:
+  n1: {addresses: [10.0.0.1]}
+  n2: {addresses: [10.0.0.2], votes: 1}    # the old one
+  n3:
+    addresses: [10.0.0.3]
+links:
+  lan: {type: lan, network: 10.0.0.0/24}
+  com1: {type: serial, nodes: [n1, n2], device: /dev/cua/a}
+quorum:
+  holders:
+    disk1: {type: disk, devices: {n1: /dev/rdsk/c1, n2: /dev/rdsk/c2, n3: /dev/rdsk/c3}}
+fence:
+  n2: [{type: manual}]
+groups:
+  web: {nodes: [n1, n2, n3], resources: {app: {type: task}}}
+  db:
+    nodes:
+      - n2
+      - n3    # stays
+    resources: {app: {type: task}}
+  old: {nodes: [n2], resources: {app: {type: task}}}
+"""
+
+
+class Task(NamedTuple):
+    """A resource of no parameters."""
+
+
+def site(text: str) -> Cluster:
+    return parse(text, name="c.yaml", types={"task": Task}, files={})
+
+
+def test_a_node_gives_up_its_vote_and_the_groups_that_others_can_run() -> None:
+    found = site(without_work(SITE, "n2"))
+    assert {name: node.votes for name, node in found.nodes.items()} == {"n1": 1, "n2": 0, "n3": 1}
+    assert [group.nodes for group in found.groups.values()] == [("n1", "n3"), ("n3",), ("n2",)]
+    assert found.fence and "com1" in found.links and site(without_work(SITE, "n3")).nodes["n3"].votes == 0
+
+
+def test_a_node_leaves_with_all_that_names_it_and_every_other_word_stays() -> None:
+    text = without_node(SITE.replace("  old: {nodes: [n2], resources: {app: {type: task}}}\n", ""), "n2")
+    found = site(text)
+    assert set(found.nodes) == {"n1", "n3"} and set(found.links) == {"lan"} and not found.fence
+    assert found.holders["disk1"].devices == {"n1": "/dev/rdsk/c1", "n3": "/dev/rdsk/c3"}
+    assert "n2" not in text and "# stays" in text
+    with pytest.raises(CannotEdit):
+        without_node(SITE, "n9")

@@ -1,0 +1,64 @@
+"""A configuration is warned about where it tells a secret, and refused where a file that travels would be one."""
+import pytest
+
+from sundog.config.load import Reading, examine
+from sundog.errors import ConfigProblem
+from sundog.resource import parameters
+from sundog.words import pairs
+
+SHOP = """\
+cluster: shop
+nodes:
+  n1: {{addresses: [10.0.0.1]}}
+  n2: {{addresses: [10.0.0.2]}}
+links: {{lan1: {{type: lan, network: 10.0.0.0/24}}}}
+fence:
+  n1: [{{type: ipmi, address: 10.9.0.1, user: sundog, password_file: /etc/sundog/bmc}}]
+groups:
+  web:
+    nodes: [n1, n2]
+    resources:
+      zone: {{type: zone, zone: web1, config: {file}}}
+      app: {{type: exec, start: '{command}'}}
+"""
+
+
+def read(file: str = "zones/web1.cfg", command: str = "/opt/app/start") -> Reading:
+    return examine(SHOP.format(file=file, command=command), name="cluster.yaml", types=parameters(),
+                   fetch=lambda name: "create -b\n")
+
+
+@pytest.mark.parametrize("command", [
+    "/usr/bin/env PGPASSWORD=sesame /opt/pg/start", "/opt/app/start --password sesame",
+    "/opt/app/start --db-password=sesame", "/opt/app/start -passwd sesame &",
+    "/opt/app/start postgres://shop:sesame@db/shop", "/opt/app/start api_key=0a1b"])
+def test_a_password_in_a_command_is_warned_of_and_not_repeated(command: str) -> None:
+    said = [str(one) for one in read(command=command).problems if "password" in one.text]
+    assert len(said) == 1 and "warning: web.app: a command seems to hold a password" in said[0]
+    assert "mode 0600" in said[0] and "sesame" not in said[0]
+
+
+@pytest.mark.parametrize("command", [
+    "/opt/app/start --password-file /etc/sundog/app", "/opt/app/start --password $(cat /etc/sundog/app)",
+    "/opt/app/start --password=/etc/sundog/app", "/usr/bin/passwd -l shop",
+    "/opt/app/start -passin file:/etc/sundog/app",
+    "/opt/app/start http://db:8080/shop", "/opt/app/start --password --quiet", "/opt/token/start"])
+def test_a_command_that_names_where_its_password_is_is_well(command: str) -> None:
+    assert [one for one in read(command=command).problems if "password" in one.text] == []
+
+
+def test_no_error_repeats_what_a_command_is_given() -> None:
+    """Other nodes write it into their journals."""
+    said = [str(one) for one in read(command="start --password sesame").problems if one.severity == "error"]
+    assert "'start …' is not a command: it does not begin with an absolute path" in said[0] and "sesame" not in said[0]
+    for word in ("sesame", "start=sesame%zz"):
+        with pytest.raises(ConfigProblem) as refused:
+            pairs([word])
+        assert "sesame" not in str(refused.value)
+
+
+def test_a_file_that_travels_is_no_hosts_own_secret() -> None:
+    said = [str(one) for one in read(file="bmc").problems if "travels" in one.text]
+    assert said == ["cluster.yaml:12:46: error: web.zone: 'bmc' travels to every node, and line 7 names "
+                    "/etc/sundog/bmc as a file of each host's own; give one of them another name"]
+    assert not [one for one in read().problems if "travels" in one.text]

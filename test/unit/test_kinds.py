@@ -1,0 +1,173 @@
+"""The catalogue: each type is its file, says what it is, takes its own example, and its parameters travel whole."""
+import ast
+import subprocess
+import sys
+import typing
+from pathlib import Path
+from typing import Annotated, Any, List, NamedTuple, Optional, Tuple
+
+import pytest
+import yaml
+
+from sundog.config.fields import AbsPath, Field, FileName, Name
+from sundog.config.load import examine
+from sundog.config.model import Resource
+from sundog.config.schema import Types
+from sundog.errors import ConfigProblem
+from sundog.fence.parts.sequence import device_of
+from sundog.kinds import ALERTS, FENCES, MONITORS, Family
+from sundog.resource import RESOURCES
+from sundog.resource.parts.instances import written
+from sundog.words import made, pairs, text_of
+
+FAMILIES = (RESOURCES, MONITORS, ALERTS, FENCES)
+TYPES = [pytest.param(family, name, id=name) for family in FAMILIES for name in family.names()]
+CLUSTER = """
+cluster: shop
+nodes: {{n1: {{addresses: [10.0.0.1]}}, n2: {{addresses: [10.0.0.2]}}}}
+links: {{public: {{type: lan, network: 10.0.0.0/24}}}}
+groups: {{web: {{nodes: [n1, n2], resources: {{one: {example}}}}}}}
+"""
+
+
+def example(name: str) -> Resource:
+    text = CLUSTER.format(example=RESOURCES.module(name).EXAMPLE)
+    found = examine(text, name=name, types=RESOURCES.parameters(), fetch=lambda _: "create -b\n")
+    assert found.cluster is not None, [str(problem) for problem in found.problems]
+    return found.cluster.groups["web"].resources[0]
+
+
+def through_smf(params: Any) -> Any:
+    """As svc.startd gives them back, of the instance that was written."""
+    given = pairs([f"{name}={written(getattr(params, name))}" for name in type(params).__annotations__])
+    return made(type(params), given)
+
+
+@pytest.mark.parametrize("name", RESOURCES.names())
+def test_the_example_of_a_resource_type_is_accepted_and_travels_whole(name: str) -> None:
+    resource = example(name)
+    assert resource.type == name
+    assert str(through_smf(resource.params)).replace("/etc/sundog/files/", "") == str(resource.params)
+    for method in ("start", "stop", "probe", "preflight"):
+        assert callable(getattr(RESOURCES.module(name), method))
+
+
+def sample(hint: Any) -> Any:
+    """A value for a parameter, by the example of its kind: each begins with a right one, or with some words of one."""
+    within = typing.get_args(hint)
+    if typing.get_origin(hint) is tuple:
+        return (sample(within[0]),) * 2
+    if within or hint is int:
+        return sample(within[0]) if within else 7
+    texts = [*getattr(hint, "allowed", ()), *(hint.example.split(mark)[0] for mark in (" or ", ", ", ": ", "; ", " "))]
+    return next(hint(text.strip("'")) for text in texts if not hint.objection(text.strip("'")))
+
+
+@pytest.mark.parametrize("name", RESOURCES.names())
+def test_every_parameter_of_a_resource_type_survives_the_way_through_smf(name: str) -> None:
+    params = RESOURCES.module(name).Params
+    full = params(**{key: sample(hint) for key, hint in typing.get_type_hints(params).items()})
+    again = through_smf(full)
+    for key, value in full._asdict().items():
+        carried = f"/etc/sundog/files/{value}" if isinstance(value, FileName) else value
+        assert (getattr(again, key), type(getattr(again, key))) == (carried, type(value)), key
+
+
+@pytest.mark.parametrize(("family", "name"), TYPES)
+def test_a_type_says_what_it_and_each_of_its_keys_is(family: Family, name: str) -> None:
+    module = family.module(name)
+    assert module.TITLE and yaml.safe_load(module.EXAMPLE)["type"] == name
+    keys = Types(family, lambda _: {})[name].keys
+    assert [key for key, one in keys.items() if not one.what] == ["type"]
+
+
+@pytest.mark.parametrize("name", FENCES.names())
+def test_the_example_of_a_fence_device_is_accepted_and_gives_a_device(name: str) -> None:
+    text = CLUSTER.format(example=RESOURCES.module("zpool").EXAMPLE) + f"fence: {{n1: [{FENCES.module(name).EXAMPLE}]}}"
+    found = examine(text, name=name, types=RESOURCES.parameters(), fetch=str)
+    assert found.cluster is not None, [str(problem) for problem in found.problems]
+    assert device_of(found.cluster.fence["n1"][0], "n1", "n2").bars == FENCES.trait(name, "BARS")
+
+
+def test_reading_a_configuration_loads_no_monitor_alert_or_device_that_it_does_not_name() -> None:
+    text = CLUSTER.format(example=RESOURCES.module("zpool").EXAMPLE)
+    program = ("import sys; from sundog.config.load import parse; from sundog.resource import RESOURCES; "
+               f"parse({text!r}, name='x', types=RESOURCES.parameters(), files={{}}); print(*sys.modules)")
+    loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
+    assert not {f"{family.package}.{name}" for family in FAMILIES[1:] for name in family.names()} & {*loaded}
+
+
+@pytest.mark.parametrize(("family", "name"), TYPES)
+def test_a_type_imports_no_driver_at_its_top(family: Family, name: str) -> None:
+    """A method starts often, and a host without the driver runs all the other types."""
+    tree = ast.parse(Path(family.module(name).__file__).read_text(encoding="utf-8"))
+    names = [alias.name for node in tree.body if isinstance(node, ast.Import) for alias in node.names] \
+        + [str(node.module) for node in tree.body if isinstance(node, ast.ImportFrom)]
+    known = getattr(sys, "stdlib_module_names", None)
+    assert known is None or {one.partition(".")[0] for one in names} <= {"sundog", *known}
+
+
+class Many(NamedTuple):
+    """Each shape that a parameter may have."""
+    paths: Annotated[Tuple[AbsPath, ...], "where"]
+    level: Annotated[int, "how much"] = 3
+    name: Annotated[Optional[Name], "who"] = None
+    others: Optional[Tuple[Field, ...]] = None
+    plain: str = "as it is"
+
+
+@pytest.mark.parametrize("params", [
+    Many((AbsPath("/a"), AbsPath("/b"))), Many((), 0, Name("n1"), (), "x"),
+    Many((AbsPath("/a,b%2C $HOME"),), others=(Field("'x', \"y\""), Field("%"), Field(","))),
+    Many((AbsPath("/a b"),), 7)])
+def test_lists_numbers_and_absent_keys_reach_a_method_as_what_they_are(params: Many) -> None:
+    again = through_smf(params)
+    assert again == params
+    assert [type(word) for word in again.paths] == [AbsPath] * len(params.paths)
+
+
+@pytest.mark.parametrize(("name", "words", "first"), [
+    ("zpool", "group=web resource=data pool=shopweb", "shopweb"),
+    ("zone", "zone=web1 config=/etc/sundog/files/zones/web1.cfg", "web1"),
+    ("floating-ip", "address=10.0.0.9/24 interface=", "10.0.0.9/24"), ("service", "fmri=svc:/network/http:web",
+                                                                       "svc:/network/http:web"),
+    ("exec", "start=/opt/a,b%24HOME stop= probe= timeout=30s user=", "/opt/a,b$HOME")])
+def test_what_the_first_release_has_written_for_its_instances_is_still_understood(
+        name: str, words: str, first: str) -> None:
+    given = {key: text for key, text in pairs(words.split()).items() if key not in ("group", "resource")}
+    assert made(RESOURCES.module(name).Params, given)[0] == first
+
+
+def test_an_absent_key_and_an_empty_list_are_two_things() -> None:
+    assert [text_of(value) for value in (None, (), ("a", "b"))] == ["", ",", "a,b,"]
+
+
+@pytest.mark.parametrize("name", ["zpol", "parts", "floating_ip", "os.path", "", "../x"])
+def test_what_is_no_type_is_refused_with_those_that_are(name: str) -> None:
+    with pytest.raises(ConfigProblem, match="types are .*exec, .*floating-ip, .*zpool"):
+        RESOURCES.module(name)
+
+
+def test_a_package_that_a_type_needs_is_named_where_it_is_absent(tmp_path: Path, monkeypatch: Any) -> None:
+    (tmp_path / "drawer").mkdir()
+    (tmp_path / "drawer/__init__.py").write_text("")
+    (tmp_path / "drawer/with_driver.py").write_text("NEEDS = ('no_such_driver', 'json')\nParams = tuple\n")
+    monkeypatch.syspath_prepend(str(tmp_path))
+    family = Family("drawer", "test")
+    assert family.names() == ("with-driver",)
+    assert ["no_such_driver" in problem.what for problem in family.lacking("with-driver")] == [True]
+
+
+def test_nobody_else_asks_for_a_type_by_its_name() -> None:
+    """What depends on a type is said in its file, or goes by the kind of its words."""
+    top = Path(RESOURCES.module("zpool").__file__).parents[1]
+    names = {*RESOURCES.names(), *FENCES.names()} - {"ipmi"}        # a watchdog has a type of that name too
+    found: List[str] = []
+    for path in top.rglob("*.py"):
+        if path.parent.name == "resource":
+            continue
+        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
+            if isinstance(node, ast.Compare) and "type" in ast.dump(node.left):
+                found += [f"{path}:{node.lineno}" for one in ast.walk(node)
+                          if isinstance(one, ast.Constant) and one.value in names]
+    assert found == []
