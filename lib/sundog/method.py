@@ -5,20 +5,18 @@ outcome goes to the coordinator at once. Exit status, as svc.startd reads it: 0,
 configuration, 100 not enough privileges; anything else is tried again. What went wrong is one line on stderr, which is
 the instance's log.
 """
-import json
 import os
-import socket
 import sys
 import time
 from typing import Any, Dict, Optional, Sequence
 
+from sundog.control.client import CONTROL, STRETCH, Connection
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
+from sundog.kinds import Condition, Permit
 from sundog.resource import module
-from sundog.resource.terms import Condition, Permit
-from sundog.resource.words import made, pairs
-from sundog.solaris.log import log
+from sundog.solaris.log import harmless, log
+from sundog.words import made, pairs
 
-CONTROL = "/var/run/sundog/control"
 OK, AGAIN, NOT_PERMITTED, MISCONFIGURED, UNPRIVILEGED = 0, 1, 95, 96, 100
 #: A coordinator that was killed is back within a second; a start waits for it, a stop does not.
 WAIT_FOR_COORDINATOR_S = 5.0
@@ -40,7 +38,7 @@ class Coordinator:
 
     def __init__(self, path: str) -> None:
         self.path = path
-        self.socket: Optional[socket.socket] = None
+        self.connection: Optional[Connection] = None
 
     def ask(self, request: Dict[str, Any], within_s: float) -> Dict[str, Any]:
         """The answer to a request. Waits up to `within_s` for a coordinator to be there. Raises CoordinatorSilent."""
@@ -50,7 +48,7 @@ class Coordinator:
                 return self.exchange(request)
             except PermissionError:
                 raise
-            except (OSError, ValueError) as error:
+            except OSError as error:
                 # Not there yet, or it has just been ended: the next one answers as well.
                 self.close()
                 if time.monotonic() >= deadline:
@@ -59,24 +57,15 @@ class Coordinator:
             time.sleep(LOOK_EACH_S)
 
     def exchange(self, request: Dict[str, Any]) -> Dict[str, Any]:
-        if self.socket is None:
-            self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
-            self.socket.settimeout(ANSWER_WITHIN_S)
-            self.socket.connect(self.path)
-        self.socket.sendall(json.dumps(request).encode() + b"\n")
-        line = b""
-        while not line.endswith(b"\n"):
-            part = self.socket.recv(65536)
-            if not part:
-                raise ConnectionResetError("it hung up")
-            line += part
-        answer: Dict[str, Any] = json.loads(line)
-        return answer
+        if self.connection is None:
+            self.connection = Connection(self.path, ANSWER_WITHIN_S)
+        self.connection.say(request)
+        return self.connection.hear(ANSWER_WITHIN_S)
 
     def close(self) -> None:
-        if self.socket is not None:
-            self.socket.close()
-            self.socket = None
+        if self.connection is not None:
+            self.connection.close()
+            self.connection = None
 
 
 class Method:
@@ -87,39 +76,70 @@ class Method:
         self.type_name = type_name
         self.about = {"fmri": fmri, "group": given.pop("group", ""), "resource": given.pop("resource", "")}
         self.given = given
+        self.known: Dict[str, str] = {}                 # by what the coordinator tells it from others of its name
+
+    def host(self) -> Any:
+        """With the group's stretch, which lies in a file because a stop works without a coordinator."""
+        try:
+            with open(os.path.join(os.path.dirname(self.coordinator.path), STRETCH), encoding="utf-8") as file:
+                factors = dict(line.split() for line in file)
+            return host().stretched(float(factors[self.about["group"]]))
+        except (OSError, ValueError, KeyError):
+            return host()
 
     def start(self) -> None:
         answer = self.coordinator.ask({"op": "permit", **self.about}, WAIT_FOR_COORDINATOR_S)
         if answer.get("ok") is not True:
             raise NotPermitted(str(answer.get("error", "no permit")), str(answer.get("remedy", "")))
-        permit = Permit(int(answer["epoch"]), answer["force"] is True, str(answer["why"]))
+        permit = Permit(int(answer["epoch"]), answer["force"] is True, str(answer["why"]),
+                        answer.get("known") or {})
         if self.type_name != "group":
             kind = module(self.type_name)
-            kind.start(host(), made(kind.Params, self.given), permit)
+            params = made(kind.Params, self.given)
+            kind.start(self.host(), params, permit)
+            self.known = identity(kind, params, permit)
 
     def stop(self) -> None:
         if self.type_name != "group":
             kind = module(self.type_name)
-            kind.stop(host(), made(kind.Params, self.given))
+            kind.stop(self.host(), made(kind.Params, self.given))
 
     def probe(self) -> None:
         """Print the state; raises NotOnline unless it is online, SundogError when it cannot be told."""
         kind = module(self.type_name)
         state = kind.probe(host(), made(kind.Params, self.given))
-        sys.stdout.write(f"{state}\n")
+        sys.stdout.write(harmless(f"{state}\n"))
         if state.condition is not Condition.ONLINE:
             raise NotOnline(f"{self.type_name} is {state}")
 
-    def tell(self, method: str, error: Optional[SundogError]) -> None:
-        """The outcome. A stop works without a coordinator too, and svc.startd knows the outcome anyhow."""
+    def tell(self, method: str, error: Optional[SundogError]) -> bool:
+        """The outcome. A stop works without a coordinator too, and svc.startd knows the outcome anyhow.
+
+        False: the coordinator wants a method that has failed not to be tried again.
+        """
         said = f" (it said: {error.said})" if error is not None and error.said else ""
+        known = {"known": self.known} if self.known else {}
         try:
-            self.coordinator.ask({"op": "outcome", **self.about, "method": method, "ok": error is None,
-                                  "error": error.what + said if error else "", "remedy": error.remedy if error else "",
-                                  "refused": isinstance(error, NotPermitted)},
-                                 TELL_WITHIN_S if method == "start" else 0.0)
+            answer = self.coordinator.ask(
+                {"op": "outcome", **self.about, "method": method, "ok": error is None,
+                 "error": error.what + said if error else "", "remedy": error.remedy if error else "",
+                 "refused": isinstance(error, NotPermitted), **known}, TELL_WITHIN_S if method == "start" else 0.0)
         except CoordinatorSilent as silent:
             say(f"the outcome was not told: {silent}")
+            return True
+        return answer.get("again") is not False
+
+
+def identity(kind: Any, params: Any, permit: Permit) -> Dict[str, str]:
+    """What tells the thing that was started from others of its name, unless the cluster knows it already."""
+    things = [f"{word.exclusive} {word.identity}" for word in params if getattr(word, "exclusive", "")]
+    if not hasattr(kind, "known") or all(thing in permit.known for thing in things):
+        return {}
+    try:
+        return dict(kind.known(host(), params))
+    except SundogError as error:
+        say(f"it is started, and by what to know it again could not be found out: {error}")
+        return {}
 
 
 def host() -> Any:
@@ -151,8 +171,8 @@ def carry_out(method: Method, name: str) -> int:
     if wrong is not None and not isinstance(wrong, NotOnline):
         say(f"{name} method of {method.about['fmri'] or method.type_name}: {wrong}")
     # Who could not be asked need not be told.
-    if name != "probe" and not isinstance(wrong, CoordinatorSilent):
-        method.tell(name, wrong)
+    if name != "probe" and not isinstance(wrong, CoordinatorSilent) and not method.tell(name, wrong) and wrong:
+        return NOT_PERMITTED
     return status
 
 

@@ -12,7 +12,7 @@ import pytest
 
 from sundog import method
 from sundog.errors import SundogError
-from sundog.resource.terms import Condition, State
+from sundog.kinds import Condition, State
 
 LIB = Path(__file__).parents[2] / "lib"
 FMRI = "svc:/system/sundog/resource/exec:web.app"
@@ -23,6 +23,7 @@ REFUSED = {"ok": False, "error": "group web runs on n2", "remedy": "sundog group
 class Coordinator(socketserver.ThreadingUnixStreamServer):
     daemon_threads = True
     permit: Dict[str, Any] = GRANTED
+    told: Dict[str, Any] = {"ok": True}
 
     def __init__(self, path: str) -> None:
         super().__init__(path, Conversation)
@@ -39,7 +40,7 @@ class Conversation(socketserver.StreamRequestHandler):
         for line in self.rfile:
             request = json.loads(line)
             self.server.asked.append(request)
-            answer = self.server.permit if request["op"] == "permit" else {"ok": True}
+            answer = self.server.permit if request["op"] == "permit" else self.server.told
             self.wfile.write(json.dumps(answer).encode() + b"\n")
 
 
@@ -126,6 +127,44 @@ def test_a_failed_start_is_told_with_its_reason(coordinator: Coordinator, tmp_pa
     assert "/bin/false" in outcome["error"]
 
 
+def test_a_stop_that_is_given_up_is_not_tried_again(
+        coordinator: Coordinator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    busy = [SundogError("pool tank is busy"), None]
+
+    def stop(*_: Any) -> None:
+        wrong = busy.pop(0)
+        if wrong is not None:
+            raise wrong
+    monkeypatch.setattr("sundog.resource.zpool.stop", stop)
+    coordinator.told = {"ok": True, "again": False}
+    arguments = ["zpool", "stop", "group=web", "resource=data", "pool=tank"]
+    assert [method.main(arguments, str(tmp_path / "control")) for _ in range(2)] == [95, 0]
+
+
+def pool_17(monkeypatch: pytest.MonkeyPatch, known: Any) -> None:
+    monkeypatch.setattr("sundog.resource.zpool.start", lambda *_: None)
+    monkeypatch.setattr("sundog.resource.zpool.known", known, raising=False)
+
+
+def test_a_start_tells_which_pool_it_was_unless_the_cluster_knows(
+        coordinator: Coordinator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    pool_17(monkeypatch, lambda *_: {"pool tank": "17"})
+    start = ["zpool", "start", "group=web", "resource=data", "pool=tank"]
+    assert method.main(start, str(tmp_path / "control")) == 0
+    coordinator.permit = {**GRANTED, "known": {"pool tank": "17"}}
+    assert method.main(start, str(tmp_path / "control")) == 0
+    assert [outcome.get("known") for outcome in coordinator.outcomes()] == [{"pool tank": "17"}, None]
+
+
+def test_a_pool_that_cannot_be_told_from_others_is_started_all_the_same(
+        coordinator: Coordinator, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def broken(*_: Any) -> None:
+        raise SundogError("zpool is broken")
+    pool_17(monkeypatch, broken)
+    assert method.main(["zpool", "start", "group=web", "resource=data", "pool=tank"], str(tmp_path / "control")) == 0
+    assert coordinator.outcomes()[0]["ok"] is True
+
+
 def test_the_group_itself_asks_and_tells(coordinator: Coordinator, tmp_path: Path) -> None:
     control = str(tmp_path / "control")
     assert method.main(["group", "start", "group=web", "resource="], control) == 0
@@ -175,3 +214,11 @@ def test_a_method_imports_only_what_its_type_needs() -> None:
     done = subprocess.run([sys.executable, "-S", "-c", code], capture_output=True, text=True, check=True,
                           env={**os.environ, "PYTHONPATH": str(LIB)})
     assert done.stdout == "\n"
+
+
+@pytest.mark.parametrize("stretched, status", [("web", 0), ("db", 1)])
+def test_a_method_has_more_time_while_its_own_group_is_stretched(coordinator, tmp_path, stretched, status):
+    (tmp_path / "stretch").write_text(f"{stretched} 100.0\n")
+    slow = words(tmp_path, f"/bin/sleep {30 if status else 1.2}")
+    given = ["timeout=1s" if word == "timeout=" else word for word in slow]
+    assert method.main(["exec", "start", *given], str(tmp_path / "control")) == status

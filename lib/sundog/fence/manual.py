@@ -1,5 +1,20 @@
 """No device: an operator looks at the node, sees to it that it is off, and says so."""
-from sundog.fence.device import UNKNOWN, Device, OperatorNeeded
+from typing import NamedTuple
+
+from sundog.config.model import FenceLevel
+from sundog.fence.parts.device import UNKNOWN, Device, OperatorNeeded
+
+TITLE = "an operator's word"
+EXAMPLE = "{type: manual}"
+BY_HAND = True
+
+
+class Params(NamedTuple):
+    """It has no keys."""
+
+
+def device(level: FenceLevel, node: str, me: str) -> Device:
+    return ManualDevice(level, node)
 
 
 class ManualDevice(Device):

@@ -8,15 +8,28 @@ import threading
 import time
 from typing import Callable, Dict, FrozenSet, List, Optional, Sequence, TypeVar, Union
 
-from sundog.config import scsi
 from sundog.config.model import FenceLevel
-from sundog.errors import SundogError
-from sundog.fence.device import OFF, ON, Device, FenceFailed, NoAnswer, no_thread
+from sundog.config.sections import scsi
+from sundog.errors import NoThread, SundogError
+from sundog.fence.parts.device import OFF, ON, Device, FenceFailed, NoAnswer
 from sundog.solaris import unended
 from sundog.solaris.run import Run, run
 from sundog.solaris.sgpersist import REGISTRANTS_ONLY, Disk, DiskSilent, Reservation, ReservationFailed, tool
 
+TITLE = "SCSI-3 persistent reservations"
+EXAMPLE = "{type: scsi, disks: [/dev/rdsk/c0t3d0s2]}"
+BARS = True
+Params, KEYS, build = scsi.Scsi, scsi.KEYS, scsi.level_of
+
 T = TypeVar("T")
+
+
+def label(p: scsi.Scsi) -> str:
+    return f"scsi {', '.join(map(scsi.whole, p.disks or p.devices[0][1]))}"
+
+
+def device(level: FenceLevel, node: str, me: str) -> Device:
+    return ScsiDevice(level, node, me)
 
 
 class ScsiDevice(Device):
@@ -28,23 +41,32 @@ class ScsiDevice(Device):
         assert isinstance(level.params, scsi.Scsi)
         self.params, self.me = level.params, me
         self.victim, self.own = scsi.key(self.params.cluster, node), scsi.key(self.params.cluster, me)
-        self.disks = [Disk(path, run) for path in self.params.disks]
+        self.disks = [Disk(path, run) for path in self.params.on(me)]
 
     def ready(self) -> None:
         _translated(tool)
-        away = [path for path in self.params.disks if not os.path.exists(path)]
+        self._must_have_disks()
+        away = [disk.path for disk in self.disks if not os.path.exists(disk.path)]
         if away:
             raise FenceFailed(f"disk {', '.join(away)} is not on this host", "list its disks: format")
 
     def status(self, patience_s: float) -> str:
         """ON: its key is on a disk. OFF: on none, and all are reserved for keys of this cluster, ours among them."""
+        self._must_have_disks()
         until = time.monotonic() + patience_s
         keyed = all_of(self.disks, lambda disk: self._has_key(disk, until), until)
         return ON if any(keyed) else OFF
 
     def off(self, patience_s: float) -> None:
+        self._must_have_disks()
         until = time.monotonic() + patience_s
         all_of(self.disks, lambda disk: self._bar(disk, until), until)
+
+    def _must_have_disks(self) -> None:
+        """No disk at all would be no key on any."""
+        if not self.disks:
+            raise FenceFailed(f"the fence of type scsi has no devices for this host, {self.me or 'which is no node'}",
+                              "add them to its devices in the configuration")
 
     def _has_key(self, disk: Disk, until: float) -> bool:
         keys = disk.keys(left(until))
@@ -111,7 +133,8 @@ def each(disks: Sequence[Disk], call: Callable[[Disk], T], until: float) -> List
             thread.start()
             threads.append(thread)
         except RuntimeError as error:
-            outcomes[disk.path] = no_thread(error)
+            lack = NoThread(error)
+            outcomes[disk.path] = FenceFailed(lack.what, lack.remedy, lack.said)
     for thread in threads:
         thread.join(max(0.0, until - time.monotonic()) + 0.1)
     return [outcomes[disk.path] for disk in disks]

@@ -1,25 +1,34 @@
-"""Resource types: what a group is made of. One module each, loaded when it is asked for.
+"""Resource types: what a group is made of. Each file here is one (sundog/kinds.py); parts/ has what several share.
 
-A module has `Params`, `start(host, p, permit)`, `stop(host, p)`, `probe(host, p) -> State` and `preflight(host, p) ->
-List[Problem]`. All are idempotent: start of what is started is success.
+A type has `Params`, `start(host, p, permit)`, `stop(host, p)`, `probe(host, p) -> State` and `preflight(host, p,
+known={}) -> List[Problem]`. All are idempotent: start of what is started is success. It may have
+
+* `second_look(host, p) -> State`: another way to find out, for when `probe` cannot tell;
+* `known(host, p) -> Dict[str, str]`: what tells the thing from others of its name: "pool tank" -> its GUID;
+* `holders(host, p) -> List[str]`: who would hold up a stop, one sentence each;
+* `lost(host, p) -> str`: why neither it nor what is on it can stop before a reset of the host; "" if they can;
+* `settles_s(p)`: so long after its start it may yet be about to come up;
+* `lacks(p, files) -> List[Problem]`: what this host lacks for it, told from its configuration alone;
+
+which change nothing, and
+
+* `came_up(host, p) -> bool`: after a boot: is it here, where no start has been? It tidies what the last crash left;
+* `keep(host, p)`: after each good look: note with the group's data what its next host needs to know;
+* `end(host, p, fmri)`: stop what SMF has given up; without it its processes are ended, then `stop` is called;
+* `stopped_within_s(p)`: all that a good stop takes;
+* `in_smf(p)`: what its instance has besides its parameters: {"GROUP TYPE": {"PROPERTY": "TYPE: VALUE"}}.
+
+Each may raise SundogError. What a type says of itself, and what holds for those that do not:
 """
-from importlib import import_module
-from types import ModuleType
-from typing import Dict
+from sundog.kinds import Family
 
-from sundog.errors import ConfigProblem
-
-TYPES = ("floating-ip", "zpool", "zone", "service", "exec")
-
-
-def module(type_name: str) -> ModuleType:
-    """The module of a type. Raises ConfigProblem."""
-    if type_name not in TYPES:
-        raise ConfigProblem(f"there is no resource type '{type_name}'", "types are " + ", ".join(TYPES))
-    return import_module("sundog.resource." + type_name.replace("-", "_"))
-
-
-def parameters() -> Dict[str, type]:
-    """Type name -> its parameters class, as the configuration reads it."""
-    found: Dict[str, type] = {name: module(name).Params for name in TYPES}
-    return found
+RESOURCES = Family("sundog.resource", "resource", {
+    "METHODS_S": (600, 600),            # SMF ends a start and a stop method after so long
+    "STARTING": "starts",               # "pool tank starts"
+    "STOPPING": "stops",
+    "IN_CONTRACT": False,               # what it leaves running is in the contract of its instance, and SMF ends it
+    "CARRIES": False,                   # programs of what needs it may be on it
+    "ASKS_ALONE": False,                # its probe asks a command of its own, which no other look shares
+})
+module, names, parameters, trait, hook = (
+    RESOURCES.module, RESOURCES.names, RESOURCES.parameters, RESOURCES.trait, RESOURCES.hook)

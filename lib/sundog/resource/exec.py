@@ -7,31 +7,25 @@ import contextlib
 import os
 import signal
 import time
-from typing import List, NamedTuple, Optional, Type
+from typing import Annotated, Dict, List, Mapping, NamedTuple, Optional, Type
 
 from sundog.config.fields import Command, Duration, Field, strangers
 from sundog.errors import ConfigProblem, SundogError
-from sundog.resource.terms import Condition, Permit, Problem, State
-from sundog.solaris.contract import end_all, left
+from sundog.kinds import CommandAbsent, CommandRefused, CommandStatus, Condition, Permit, Problem, State
+from sundog.solaris.contract import end_all, halted, left, stopped
 from sundog.solaris.host import Host
 from sundog.solaris.urgency import calm, for_children
+
+TITLE = "command"
+EXAMPLE = "{type: exec, start: '/opt/app/bin/app --daemon', stop: /opt/app/bin/stop, user: app}"
+IN_CONTRACT = ASKS_ALONE = True
 
 SHELL = "/sbin/sh"
 INSTANCES = "svc:/system/sundog/resource/exec:"
 PATIENCE_S = 60.0
 LONGEST_S = 540.0                       # the methods' own time is 600 s
-
-
-class CommandStatus(SundogError):
-    """The command came back with a failure, was ended, or did not come back in time."""
-
-
-class CommandRefused(CommandStatus):
-    """It ran to its end, and says that it failed."""
-
-
-class CommandAbsent(CommandRefused):
-    """The shell has not found it, or cannot run it."""
+STOP_S, AFTER_COMMAND_S = 600, 10       # the second for what a stop command that has taken all its time leaves running
+SHOWN = 200                             # characters of what a probe command prints first
 
 
 class Patience(Duration):
@@ -56,18 +50,38 @@ class User(Field):
 
 
 class Params(NamedTuple):
-    start: Command
-    stop: Optional[Command] = None
-    probe: Optional[Command] = None
-    timeout: Optional[Patience] = None
-    user: Optional[User] = None
+    start: Annotated[Command, "a command line for /sbin/sh that starts it, and comes back"]
+    stop: Annotated[Optional[Command], "one that stops it", "SMF sends SIGTERM to all processes of the instance"] = None
+    probe: Annotated[Optional[Command], "one that tells how it is: status 0 means online, another that it is not",
+                     "whether its processes run"] = None
+    timeout: Annotated[Optional[Patience], "how long each of these may take; the probe has the time of a look, "
+                       "`watch.within`", "`1m`"] = None
+    user: Annotated[Optional[User], "who runs them", "root"] = None
+    stop_timeout: Annotated[Optional[Patience], "how long the stop may take", "`timeout` for the command; the "
+                            "processes that are left have 10 minutes to end"] = None
+
+
+def stopped_within_s(p: Params) -> int:
+    """So long SMF waits for it to stop; it kills what is left of it then."""
+    if p.stop_timeout is None:
+        return STOP_S
+    from math import ceil
+    return ceil(p.stop_timeout.seconds) + (AFTER_COMMAND_S if p.stop is not None else 0)
+
+
+def in_smf(p: Params) -> Mapping[str, Mapping[str, str]]:
+    """Its stop method: its command, or SMF's own :kill of the contract."""
+    from sundog.resource.parts.instances import method_line, quoted
+    command = ":kill" if p.stop is None else method_line("exec", "stop")
+    return {"stop method": {"type": "astring: method", "exec": f"astring: {quoted(command)}",
+                            "timeout_seconds": f"count: {stopped_within_s(p)}"}}
 
 
 def start(host: Host, p: Params, permit: Permit) -> None:
     """Run the start command. Raises CommandStatus, ConfigProblem. Not idempotent of itself: SMF calls it only when the
     contract is empty."""
     try:
-        carry_out("start", p.start, p)
+        carry_out("start", p.start, p, host.stretch)
     except CommandStatus as failed:
         # svc.startd leaves alone what a start that failed has begun, and runs the command again beside it.
         fmri = os.environ.get("SMF_FMRI", "")
@@ -100,50 +114,108 @@ def _stop(host: Host, p: Params, fmri: str) -> None:
     gone = False
     if fmri.startswith(INSTANCES):
         with contextlib.suppress(SundogError):
-            gone = not left(host.run, fmri)
+            # What a signal has stopped could not answer the command.
+            gone = not left(host.run, fmri, signal.SIGCONT)
     try:
-        carry_out("stop", p.stop, p)
+        carry_out("stop", p.stop, p, host.stretch)
     except CommandRefused:
         if not gone:
             raise
 
 
 def probe(host: Host, p: Params) -> State:
-    """What the probe command says: 0 is online, anything else offline. Without one only SMF knows."""
+    """What the probe command says: status 0 is online, another offline. One that does not come to that says nothing."""
     if p.probe is None:
+        return alive(host, p)
+    with contextlib.suppress(SundogError):
+        state = alive(host, p)          # a stopped server would let the command wait for all its time
+        if "stopped" in state.detail:
+            return state
+    limit_s = patience("probe", p)
+    # The shell goes home, not this process: that may be on a file system that hangs.
+    home = "cd >/dev/null 2>&1; " if p.user is not None else ""
+    done = host.run_as(account(p.user), [SHELL, "-c", home + p.probe], timeout_s=limit_s)
+    said = next((line.strip() for line in done.said.splitlines() if line.strip()), "")
+    if done.flooded:
+        return State(Condition.UNKNOWN, f"its probe command prints without end: {said[:SHOWN]}")
+    if done.timed_out:
+        return State(Condition.UNKNOWN, f"its probe command did not end within {done.took_s:.0f} s"
+                     + (f": {said[:SHOWN]}" if said else ""))
+    if done.rc == 0:
+        return State(Condition.ONLINE, said[:SHOWN])
+    if kind_of(done.rc) is CommandRefused:
+        return State(Condition.OFFLINE, said[:SHOWN] or f"its probe command ended with status {done.rc}")
+    how = "cannot be run" if kind_of(done.rc) is CommandAbsent else "was ended by a signal"
+    return State(Condition.UNKNOWN, f"its probe command {how}: {said[:SHOWN] or program(p.probe)}")
+
+
+def settles_s(p: Params) -> float:
+    """A server that was put into the background comes up after its start command: a restart would begin all anew."""
+    return patience("start", p)
+
+
+def alive(host: Host, p: Params) -> State:
+    """By its processes, where nobody has said how to ask it. That they end SMF sees at once."""
+    if not host.fmri.startswith(INSTANCES):
         return State(Condition.UNKNOWN, "no probe command")
-    try:
-        carry_out("probe", p.probe, p)
-    except CommandStatus as failed:
-        return State(Condition.OFFLINE, failed.what)
-    return State(Condition.ONLINE)
+    pids = stopped(host.run, host.fmri)
+    if pids:
+        return State(Condition.UNKNOWN, halted(pids))
+    return State(Condition.ONLINE, "its processes run")
 
 
-def preflight(host: Host, p: Params) -> List[Problem]:
-    """Is the user there? (The commands may be on the group's own pool.)"""
+def second_look(host: Host, p: Params) -> State:
+    """Are its processes stopped? One that only takes long to answer is left alone."""
+    state = alive(host, p)
+    return state._replace(condition=Condition.FAILED) if "stopped" in state.detail else state
+
+
+def known(host: Host, p: Params) -> Dict[str, str]:
+    """Where its programs are, as another host may lack them."""
+    from sundog.resource.parts import programs
+    return programs.told(host, (p.start, p.stop, p.probe))
+
+
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+    """Are the user and the programs there? These may be on the group's own pool."""
+    from sundog.resource.parts import programs
+    problems = programs.problems((p.start, p.stop, p.probe), known)
     try:
         account(p.user)
     except ConfigProblem as wrong:
-        return [Problem(wrong.what, wrong.remedy)]
-    return []
+        problems.append(Problem(wrong.what, wrong.remedy))
+    return problems
 
 
-def carry_out(what: str, command: Command, p: Params) -> None:
-    """Run `command` in a process group of its own and wait for it, at most p.timeout."""
-    limit_s = p.timeout.seconds if p.timeout is not None else PATIENCE_S
+def carry_out(what: str, command: Command, p: Params, stretch: float = 1.0) -> None:
+    """Run `command` in a process group of its own and wait for it, as long as `patience` says."""
+    limit_s = patience(what, p) * stretch
     pid = launch(command, p.user)
     status = wait(pid, limit_s)
     if status is None:
         end_group(pid)
         os.waitpid(pid, 0)
-        raise CommandStatus(f"{what} command '{command}' did not come back within {limit_s:g} s",
+        raise CommandStatus(f"{what} command {program(command)} did not come back within {limit_s:g} s",
+                            "raise stop_timeout" if what == "stop" else
                             "end it with '&' if it is a server that stays in the foreground, or raise timeout")
     if status:
         if what == "start":
             end_group(pid)
         how = f"was ended by signal {-status}" if status < 0 else f"failed with status {status}"
-        raise kind_of(status)(f"{what} command '{command}' {how}",
+        raise kind_of(status)(f"{what} command {program(command)} {how}",
                               "its own messages stand above in the log of this instance: svcs -L")
+
+
+def program(command: str) -> str:
+    """What an error calls a command: what else is in it may be secret."""
+    return (command.split() or [""])[0]
+
+
+def patience(what: str, p: Params) -> float:
+    """How long a start, stop or probe command may take."""
+    own = p.stop_timeout if what == "stop" else None
+    given = own or p.timeout
+    return given.seconds if given is not None else PATIENCE_S
 
 
 def kind_of(status: int) -> Type[CommandStatus]:

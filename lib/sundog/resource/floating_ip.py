@@ -4,18 +4,30 @@ The address object's name is made from the address, so start, stop and probe fin
 """
 import socket
 import time
-from typing import Iterator, List, NamedTuple, Optional, Tuple
+from typing import Annotated, Dict, Iterator, List, Mapping, NamedTuple, Optional, Tuple
 
-from sundog.config.fields import DIGITS, LETTERS, Cidr, Field, strangers
+from sundog.config.fields import DIGITS, LETTERS, Cidr, Field, ZoneName, strangers
 from sundog.errors import ConfigProblem, SundogError
-from sundog.resource.terms import Condition, Permit, Problem, State
-from sundog.solaris import ipadm
+from sundog.kinds import MOVE, Condition, Permit, Problem, State
 from sundog.solaris.host import Host
-from sundog.solaris.ipadm import AddressObject
+from sundog.solaris.net import ipadm
+from sundog.solaris.net.addresses import numeric, same
+from sundog.solaris.net.ipadm import AddressObject
+from sundog.solaris.run import Run
+
+TITLE = "floating IP address"
+EXAMPLE = "{type: floating-ip, address: 10.0.0.100/24}"
+METHODS_S = (120, 120)
+STARTING, STOPPING = "comes up", "is being taken away"
 
 #: Duplicate address detection: up to some seconds, and longer on links with spanning tree (in.ndpd(8), ip(4P)).
 DETECTION_S = 30.0
 PAUSES_S = (0.01, 0.02, 0.05, 0.1)
+#: A last owner that is being reset may answer for some seconds more; IP itself asks again only after 300 s.
+HELD_S = 5.0
+ASK_AGAIN_S = 1.0
+#: Where the first one names an address of somebody else: the kernel's number of one that went with its zone.
+ENDINGS = ("", "x")
 
 
 class AddressInUse(SundogError):
@@ -38,49 +50,109 @@ class Interface(Field):
         return strangers(text, "_.") or ("it is longer than 31 characters" if len(text) > 31 else "")
 
 
+class InZone(ZoneName):
+    """The zone that an address is for; another resource has the zone itself."""
+    exclusive = ""
+
+
 class Params(NamedTuple):
-    address: Cidr
-    interface: Optional[Interface] = None
+    address: Annotated[Cidr, "address and prefix, IPv4 or IPv6"]
+    interface: Annotated[Optional[Interface], "the IP interface that carries it", "the first one with an address in "
+                         "the same network; for a /32 or /128, in whose network the address is"] = None
+    zone: Annotated[Optional[InZone], "the zone that it is for, a resource of the same group that it needs",
+                    "it is the host's own"] = None
+
+
+def stopped_within_s(p: Params) -> float:
+    return METHODS_S[1]
 
 
 def start(host: Host, p: Params, permit: Permit) -> None:
-    """Bring the address up and wait until it can be used. Raises AddressInUse, AddressNotReady, ConfigProblem."""
+    """Bring the address up and wait until it can be used.
+
+    Raises AddressInUse, AddressNotReady, ZoneNotUp, ConfigProblem.
+    """
+    if p.zone is not None:
+        from sundog.resource.parts import zoneaddress  # here: most addresses are the host's
+        if zoneaddress.alone(host, p.zone, start=True):
+            zoneaddress.await_up(host, p.zone, p.address.address)
+            return
+    grouped = host.ahead(ipadm.GROUPS, timeout_s=ipadm.PATIENCE_S)
     present = ipadm.addresses(host.run)
     refuse_foreign(p, present)
     mine = ours(p, present)
-    if mine is not None and mine.state == "ok":
+    placed = mine is not None and (p.zone is None or ipadm.zones_of(host.run).get(mine.name) == p.zone)
+    if mine is not None and placed and mine.state == "ok":
         return
-    if mine is not None and mine.state != "tentative":
-        ipadm.delete_address(host.run, mine.name)
-        mine = None
-    name = mine.name if mine is not None else f"{interface_for(p, present)}/{label(p.address)}"
-    if mine is None:
-        create(host, name, p.address)
-    settle(host, name, p.address)
+    if mine is None or not placed or mine.state != "tentative":
+        if mine is not None:
+            ipadm.delete_address(host.run, mine.name)
+        settle(host, create(host, p, present, grouped), p.address)
+    else:
+        settle(host, mine.name, p.address)
 
 
-def create(host: Host, name: str, cidr: str) -> None:
+def create(host: Host, p: Params, present: List[AddressObject], grouped: Run) -> str:
+    """Make the address, with its properties before it is used; the name of its object. `grouped`: see `carrier`."""
+    interface, properties = carrier(p, present, grouped)
+    shown = {one.name for one in present if not same(one.address, p.address.address)}
+    name = next(name for name in (f"{interface}/{label(p.address.address)}{end}" for end in ENDINGS)
+                if name not in shown)
+    up = not properties
+
+    def make() -> None:
+        ipadm.create_address(host.run, name, p.address, up)
     try:
-        ipadm.create_address(host.run, name, cidr)
+        make()
     except ipadm.NameTaken:
-        # By an address that is not there: ipadm was killed between the one and the other.
+        # By an address that is not there: ipadm was killed between the one and the other, or its zone was halted.
         ipadm.delete_address(host.run, name)
-        ipadm.create_address(host.run, name, cidr)
+        make()
     except ipadm.InterfaceMissing:
         # Solaris wants the interface made first; illumos makes it by itself.
-        ipadm.create_interface(host.run, name.partition("/")[0])
-        ipadm.create_address(host.run, name, cidr)
+        ipadm.create_interface(host.run, interface)
+        make()
+    except ipadm.NoLinkLocal:
+        ipadm.create_link_local(host.run, interface)
+        make()
+    if properties:
+        try:
+            for prop, value in properties.items():
+                ipadm.set_property(host.run, name, prop, value)
+            ipadm.up_address(host.run, name)
+        except SundogError:
+            ipadm.delete_address(host.run, name)
+            raise
+    return name
+
+
+def carrier(p: Params, present: List[AddressObject], grouped: Run) -> Tuple[str, Dict[str, str]]:
+    """The interface, or the IPMP group that it is in, and the properties that the address needs there.
+
+    `grouped` is asked which groups there are.
+    """
+    interface, groups = interface_for(p, present), ipadm.groups(grouped)
+    interface = groups.get(interface, interface)
+    if p.zone is not None:
+        return interface, {"zone": p.zone}
+    # IP takes the addresses of a group in turn as the source of what the host begins (ipif_select_source_v4).
+    return interface, {"deprecated": "on"} if interface in groups.values() else {}
 
 
 def settle(host: Host, name: str, cidr: Cidr) -> None:
     """Wait for the end of duplicate address detection; an address that is not usable is taken away again."""
-    deadline = time.monotonic() + DETECTION_S
+    begun = time.monotonic()
+    deadline = begun + DETECTION_S
     for pause_s in patience():
         state = next((one.state for one in ipadm.addresses(host.run, name)), "absent")
         if state == "ok":
             return
         if state == "tentative" and time.monotonic() < deadline:
             time.sleep(pause_s)
+            continue
+        if state == "duplicate" and time.monotonic() < begun + HELD_S:
+            time.sleep(ASK_AGAIN_S)
+            ipadm.up_address(host.run, name, again=True)
             continue
         ipadm.delete_address(host.run, name)
         if state == "duplicate":
@@ -118,36 +190,84 @@ def stop(host: Host, p: Params) -> None:
 
 
 def probe(host: Host, p: Params) -> State:
+    """As ipadm says, by one command for all addresses; and whether another machine answers for it."""
     mine = ours(p, ipadm.addresses(host.run))
+    if mine is None and p.zone is not None:
+        from sundog.resource.parts import zoneaddress
+        return zoneaddress.probe(host, p.zone, p.address.address)
     if mine is None:
-        return State(Condition.OFFLINE)
-    known = {"ok": Condition.ONLINE, "tentative": Condition.UNKNOWN}
-    return State(known.get(mine.state, Condition.FAILED), f"{mine.name} is {mine.state}")
+        return State(Condition.OFFLINE, f"address {p.address} is not on this host")
+    if p.zone is not None and ipadm.zones_of(host.run).get(mine.name) != p.zone:
+        return State(Condition.FAILED, f"address {p.address} is not in zone {p.zone}")
+    if mine.state == "ok":
+        return State(Condition.ONLINE, f"{mine.name} is ok", warning=contested(mine, p))
+    if mine.state == "tentative":
+        return State(Condition.UNKNOWN, f"{mine.name} is tentative")
+    if mine.state == "inaccessible":                    # the interface has no link (ipadm_addr.c: IFF_RUNNING is off)
+        return State(Condition.FAILED, f"address {p.address} is inaccessible: {mine.interface} has no link", MOVE)
+    if mine.state == "duplicate":
+        who = holder(host, p.address)
+        return State(Condition.FAILED, f"address {p.address} is held by another machine{f': {who}' if who else ''}")
+    return State(Condition.FAILED, f"address {p.address} is {mine.state}")
 
 
-def preflight(host: Host, p: Params) -> List[Problem]:
-    """Is there an interface for the address, does it work, and is the address not here already?"""
+def contested(mine: AddressObject, p: Params) -> str:
+    """What is to be said of another machine that answers for an address that works here."""
+    from sundog.solaris.net import neighbours
+    mac = neighbours.watched(mine.interface, p.address.address)
+    return f"another machine, {mac}, answers for {p.address.address} too" if mac else ""
+
+
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+    """Is there an interface for the address, does it work, and will the host leave the address alone?"""
+    from sundog.resource.parts import netprofile
+    problems = netprofile.problems(host)
     present = ipadm.addresses(host.run)
     holder = next((one for one in present if same(one.address, p.address.address)), None)
     if holder is not None:
-        return [Problem(f"address {p.address} is on {holder.name} here although its group does not run here",
-                        f"ipadm delete-addr {holder.name}")]
+        return [*problems, Problem(f"address {p.address} is on {holder.name} here although its group does not run here",
+                                   f"ipadm delete-addr {holder.name}")]
+    if p.zone is not None:
+        from sundog.resource.parts import zoneaddress
+        if zoneaddress.alone(host, p.zone):
+            return problems
     try:
-        name = interface_for(p, present)
+        name, _ = carrier(p, present, host.run)
     except ConfigProblem as wrong:
-        return [Problem(wrong.what, wrong.remedy)]
+        return [*problems, Problem(wrong.what, wrong.remedy)]
     state = ipadm.interfaces(host.run).get(name, "")
     # One that is not there yet is made at the start; one without an address that is up is down, until it has one.
-    if state in ("", "ok", "down"):
+    if state not in ("", "ok", "down"):
+        problems.append(Problem(f"interface {name} is {state}, so {p.address} cannot be used",
+                                f"dladm show-link {name}"))
+    if p.zone is not None and ":" not in p.address and not any(one.interface == name and ":" not in one.address
+                                                               for one in present):
+        problems.append(Problem(f"interface {name} has no address of this host, and its first one cannot be a zone's",
+                                f"ipadm create-addr -T static -a ADDRESS/PREFIX {name}/v4"))
+    return [*problems, *taken(name, p, present)]
+
+
+def taken(interface: str, p: Params, present: List[AddressObject]) -> List[Problem]:
+    """Does anybody answer for the address beside the host that has it?"""
+    from sundog.solaris.net import neighbours
+    own = next((one.address for one in present if one.interface == interface and one.state == "ok" and one.address
+                and numeric(one.address)[0] == numeric(p.address.address)[0]), "")
+    if not own:
         return []
-    return [Problem(f"interface {name} is {state}, so {p.address} cannot be used", f"dladm show-link {name}")]
+
+    def two(interface: str, address: str) -> str:
+        found = neighbours.rivals(interface, address, source=own)
+        return " and ".join(found) if len(found) > 1 else ""
+    both = neighbours.watched(interface, p.address.address, two, neighbours.AFTER_ANSWER_S, "both.")
+    return [Problem(f"two machines answer for {p.address.address}, {both}",
+                    "one of them is no host of the cluster: give it another address")] if both else []
 
 
 # ---- names and numbers
 
-def label(cidr: Cidr) -> str:
+def label(address: str) -> str:
     """The second half of the address object's name: at most 31 letters and digits, a letter first (ipadm(8))."""
-    _, number = numeric(cidr.address)
+    _, number = numeric(address)
     digits = ""
     while number:
         number, digit = divmod(number, 36)
@@ -156,7 +276,9 @@ def label(cidr: Cidr) -> str:
 
 
 def ours(p: Params, present: List[AddressObject]) -> Optional[AddressObject]:
-    return next((one for one in present if one.name.partition("/")[2] == label(p.address)), None)
+    mine = tuple(f"/{label(p.address.address)}{end}" for end in ENDINGS)
+    return next((one for one in present if one.name.endswith(mine)
+                 and (not one.address or same(one.address, p.address.address))), None)
 
 
 def refuse_foreign(p: Params, present: List[AddressObject]) -> None:
@@ -175,23 +297,12 @@ def interface_for(p: Params, present: List[AddressObject]) -> str:
     family, wanted = numeric(p.address.address)
     below = (32 if family == socket.AF_INET else 128) - p.address.prefix
     for one in present:
-        if not one.address or one.state != "ok" or one.name.partition("/")[2].startswith("sd"):
+        if not one.address or one.state != "ok" or one.name.partition("/")[2] == label(one.address):
             continue
         kind, number = numeric(one.address)
-        if kind == family and number >> below == wanted >> below:
+        # An address of its own network, /32 or /128, goes where the host's own address has it in its network.
+        bits = below or (32 if family == socket.AF_INET else 128) - one.prefix
+        if kind == family and (below or one.prefix) and number >> bits == wanted >> bits:
             return one.interface
     raise ConfigProblem(f"no interface of this host has an address in the network of {p.address}",
                         "give this host an address in it, or name an interface for the address in the configuration")
-
-
-def numeric(address: str) -> Tuple[int, int]:
-    """Family and value of an address; (0, 0) for what is neither IPv4 nor IPv6, as an address yet to be got."""
-    family = socket.AF_INET6 if ":" in address else socket.AF_INET
-    try:
-        return family, int.from_bytes(socket.inet_pton(family, address), "big")
-    except OSError:
-        return 0, 0
-
-
-def same(one: str, other: str) -> bool:
-    return bool(one) and numeric(one) == numeric(other)

@@ -1,17 +1,22 @@
 """service: an SMF service of the host itself, which the group switches on and off."""
+import contextlib
 import time
-from typing import List, NamedTuple
+from typing import Annotated, List, Mapping, NamedTuple
 
 from sundog.config.fields import Fmri
 from sundog.errors import ConfigProblem, SundogError
-from sundog.resource.terms import Condition, Permit, Problem, State
-from sundog.solaris import smf
+from sundog.kinds import MOVE, Condition, Permit, Problem, State
+from sundog.solaris import contract, smf
 from sundog.solaris.host import Host
+
+TITLE = "service of the host"
+EXAMPLE = "{type: service, fmri: 'svc:/network/http:apache24'}"
 
 #: Longer than any method of the service should take; the resource's own method has 600 s.
 WITHIN_S = 570.0
 PAUSES_S = (0.02, 0.05, 0.1, 0.2)
 RUNNING = (smf.ONLINE, smf.DEGRADED)
+SERVICES = "svc:/system/sundog/resource/service:*"
 
 
 class ServiceFailed(SundogError):
@@ -19,7 +24,18 @@ class ServiceFailed(SundogError):
 
 
 class Params(NamedTuple):
-    fmri: Fmri
+    fmri: Annotated[Fmri, "the whole name of an SMF instance of the host"]
+
+
+def in_smf(p: Params) -> Mapping[str, Mapping[str, str]]:
+    """svc.startd restarts the instance when the service it stands for fails.
+
+    optional_all, since its own start method is what enables that service; on errors only, since its stop method is
+    what disables it.
+    """
+    from sundog.resource.parts.instances import quoted
+    return {"service dependency": {"grouping": "astring: optional_all", "restart_on": "astring: error",
+                                   "type": "astring: service", "entities": f"fmri: {quoted(p.fmri)}"}}
 
 
 def start(host: Host, p: Params, permit: Permit) -> None:
@@ -33,6 +49,8 @@ def stop(host: Host, p: Params) -> None:
     """Disable the service until the next boot and wait until it is. Raises ServiceFailed."""
     present = smf.states(host.run, p.fmri).get(p.fmri)
     if present is not None and not settled(present, smf.DISABLED):
+        with contextlib.suppress(SundogError):          # what a signal has stopped takes none that ends it
+            contract.go_on(host.run, [p.fmri])
         smf.disable(host.run, [p.fmri])
         wait(host, p, smf.DISABLED)
 
@@ -50,7 +68,7 @@ def settled(present: smf.Seen, *states: str) -> bool:
 
 
 def wait(host: Host, p: Params, *states: str) -> None:
-    deadline = time.monotonic() + WITHIN_S
+    deadline = time.monotonic() + WITHIN_S * host.stretch
     looks = 0
     present = seen(host, p)
     while not settled(present, *states):
@@ -64,17 +82,35 @@ def wait(host: Host, p: Params, *states: str) -> None:
 
 
 def probe(host: Host, p: Params) -> State:
-    present = smf.states(host.run, p.fmri).get(p.fmri)
+    """As SMF says, and whether it is one of the living; four commands for all services of the host's groups."""
+    names = {p.fmri, *smf.each(host.run, "sundog/fmri", SERVICES).values()}
+    present = smf.states(host.run, *sorted(names)).get(p.fmri)
     if present is None:
-        return State(Condition.FAILED, "there is no such service on this host")
-    known = {smf.ONLINE: Condition.ONLINE, smf.DEGRADED: Condition.ONLINE, smf.DISABLED: Condition.OFFLINE,
-             smf.MAINTENANCE: Condition.FAILED}
+        return State(Condition.FAILED, f"there is no service {p.fmri} on this host", MOVE)
+    if present.moving:                                  # SMF gives its methods their time, and tries them again
+        return State(Condition.UNKNOWN, f"{p.fmri} is {present.state}, on its way to {present.next_state}")
+    if present.state not in RUNNING:
+        known = {smf.DISABLED: Condition.OFFLINE, smf.MAINTENANCE: Condition.FAILED}
+        return State(known.get(present.state, Condition.UNKNOWN), f"{p.fmri} is {present.state}")
+    pids = contract.stopped(host.run, p.fmri)
+    if pids:
+        return State(Condition.UNKNOWN, contract.halted(pids))
+    degraded = f"{p.fmri} is degraded: svcs -x {p.fmri}" if present.state == smf.DEGRADED else ""
+    return State(Condition.ONLINE, present.state, warning=degraded)
+
+
+def second_look(host: Host, p: Params) -> State:
+    """Has it got any further? What waits for a dependency does not start by itself."""
+    present = seen(host, p)
     if present.moving:
-        return State(Condition.UNKNOWN, f"{present.state}, on its way to {present.next_state}")
-    return State(known.get(present.state, Condition.UNKNOWN), present.state)
+        return State(Condition.UNKNOWN, f"{p.fmri} is {present.state}, on its way to {present.next_state}")
+    if present.state not in RUNNING:
+        return State(Condition.FAILED, f"{p.fmri} is {present.state}: svcs -x {p.fmri}")
+    pids = contract.stopped(host.run, p.fmri)
+    return State(Condition.FAILED, contract.halted(pids)) if pids else State(Condition.ONLINE, present.state)
 
 
-def preflight(host: Host, p: Params) -> List[Problem]:
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
     """Is the service there, and will the host not start it on its own?"""
     present = smf.states(host.run, p.fmri).get(p.fmri)
     if present is None:

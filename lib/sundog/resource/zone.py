@@ -1,31 +1,48 @@
 """zone: a non-global zone that moves with its pool. Its configuration travels in the cluster's own."""
 import os
-from typing import List, NamedTuple, Optional
+import time
+from typing import Annotated, Dict, List, Mapping, NamedTuple, Optional
 
-from sundog.config.fields import FileName, ZoneName
+from sundog.config.fields import ZoneName
 from sundog.errors import ConfigProblem, SundogError
-from sundog.resource.terms import Condition, Permit, Problem, State
-from sundog.solaris import zoneroot, zones
+from sundog.kinds import CARRIED, Condition, Permit, Problem, State
+from sundog.resource.parts import zonefile
+from sundog.resource.parts.zoneattach import ATTACH_S, MARK_S, attach, has_files, let_go
+from sundog.resource.parts.zonefile import ZoneFile
+from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed
-from sundog.solaris.zones import ZoneFailed
+from sundog.solaris.zone import zoneroot, zones
+from sundog.solaris.zone.brands import Brand, brand
+from sundog.solaris.zone.zones import ZoneFailed
 
-CARRIED = "/etc/sundog/files"           # where the daemon lays the files of the configuration
+TITLE = "zone"
+EXAMPLE = "{type: zone, zone: web1, config: zones/web1.cfg}"
+METHODS_S = (2400, 1800)
+STARTING, STOPPING = "boots", "shuts down"
+
 CONFIGURED = "/var/sundog/zones"        # what this host's zones were configured from
 BRANDS = "/usr/lib/brand"
-ATTACH_S, BOOT_S = 900.0, 300.0
-SHUTDOWN_S, HALT_S, MARK_S = 120.0, 120.0, 60.0
+DOORS = "/var/run/zones"
+PKILL = "/usr/bin/pkill"
+BOOT_S, HALT_S = 300.0, 120.0
+#: Whose stop/timeout_seconds zoneadmd waits for any zone to shut down (zone_wait_shutdown), and what it is at first.
+ZONES, ZONES_STOP_S = "svc:/system/zones:default", 100
+#: With the halt that may follow this is within the time of a stop method.
+SHUTDOWN_MOST_S = 420.0
+LOOK_AGAIN_S = 0.5
+#: As long as a pool that is busy.
+BUSY_PAUSES_S = (0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2.0, 2.0, 2.0, 2.0)
 #: unavailable (Solaris 11.4): this host crashed with it, and has booted without its pool.
 AT_REST = ("configured", "installed", "unavailable")
-
-
-class ZoneNotInstalled(SundogError):
-    """The zone has never been installed: there is nothing at its path to attach."""
+#: On its way: by its own reboot, or since somebody halts it.
+PASSING = ("ready", "shutting_down", "down")
+MULTI_USER = "svc:/milestone/multi-user:default"
 
 
 class Params(NamedTuple):
-    zone: ZoneName
-    config: FileName
+    zone: Annotated[ZoneName, "the zone's name"]
+    config: Annotated[ZoneFile, "a file of zonecfg subcommands, which travels with the configuration"]
 
 
 def start(host: Host, p: Params, permit: Permit) -> None:
@@ -35,19 +52,38 @@ def start(host: Host, p: Params, permit: Permit) -> None:
     """
     found = zones.zones(host.run).get(p.zone)
     state = found.state if found is not None else "configured"
+    wrong = other(p, found)
+    if wrong is not None:
+        raise ConfigProblem(wrong.what, wrong.remedy)
     if state == "running":
         return
-    if found is not None and state == "installed" and zoneroot.roots(host.run, found.path):
-        # This host crashed with it: it may belong to another one's boot environment by now, which only attach changes.
-        zones.act(host.run, p.zone, "mark", "-F", "configured", timeout_s=MARK_S)
+    if found is not None and state == "installed" and left_behind(host, found):
+        state = let_go(host, p.zone, brand(found.brand))
+    if state == "unavailable" and changed(p):
+        # Its configuration can only be deleted when it is detached (zonecfg(8)).
+        attach(host, p.zone, permit)
+        zones.act(host.run, p.zone, "detach", timeout_s=ATTACH_S)
         state = "configured"
     if state == "configured":
-        configure(host, p, found is not None)
+        configure(host, p, found)
     if state in ("configured", "unavailable"):
-        attach(host, p.zone)
+        attach(host, p.zone, permit)
     elif state not in ("installed", "ready"):
-        raise ZoneFailed(f"zone {p.zone} is {state}", f"zoneadm -z {p.zone} halt; uninstall would delete its files")
+        raise ZoneFailed(f"zone {p.zone} is {state}", ending(p.zone, state))
     zones.act(host.run, p.zone, "boot", timeout_s=BOOT_S)
+
+
+def ending(zone: str, state: str) -> str:
+    """What ends a state in which the cluster cannot use a zone. No halt takes one that is incomplete (zoneadmd.c)."""
+    if state == "incomplete":
+        return f"if its install was broken off: zoneadm -z {zone} uninstall -F, which deletes its files, and install it"
+    return f"zoneadm -z {zone} halt; uninstall would delete its files"
+
+
+def left_behind(host: Host, found: zones.Zone) -> bool:
+    """This host crashed with it: another one may have run it since, and which root is the newest only attach knows."""
+    rules = brand(found.brand)
+    return rules.let_go == brand("solaris").let_go or rules.roots and bool(zoneroot.roots(host.run, found.path))
 
 
 def carried(p: Params) -> str:
@@ -55,30 +91,35 @@ def carried(p: Params) -> str:
     return os.path.join(CARRIED, p.config)
 
 
-def text_of(path: str) -> Optional[str]:
-    try:
-        with open(path, encoding="utf-8") as file:
-            return file.read()
-    except FileNotFoundError:
+def other(p: Params, found: Optional[zones.Zone]) -> Optional[Problem]:
+    """Why the zone that this host has of that name is not the group's, unless it will be configured anew."""
+    text = zonefile.text_of(carried(p))
+    if found is None or text is None or zonefile.text_of(os.path.join(CONFIGURED, p.zone)) not in (None, text):
         return None
+    return zonefile.objection(p.zone, text, found)
 
 
-def configure(host: Host, p: Params, known: bool) -> None:
+def changed(p: Params) -> bool:
+    """Is the zone's file another one than this host's zone was configured from?"""
+    before = zonefile.text_of(os.path.join(CONFIGURED, p.zone))
+    return before is not None and before != zonefile.text_of(carried(p))
+
+
+def configure(host: Host, p: Params, found: Optional[zones.Zone]) -> None:
     """Make the zone's configuration what the cluster's file says, unless a person has made one by hand."""
     path, copy = carried(p), os.path.join(CONFIGURED, p.zone)
-    text, before = text_of(path), text_of(copy)
+    text, before = zonefile.text_of(path), zonefile.text_of(copy)
     if text is None:
         raise ConfigProblem(f"zone {p.zone}: {path} is not there", "sundog apply the configuration again")
-    if sets_autoboot(text) or known and before is None and zones.boots_by_itself(host.run, p.zone):
+    by_hand = found is not None and before is None
+    if zonefile.sets_autoboot(text) or by_hand and zones.boots_by_itself(host.run, p.zone):
         raise autoboot(p.zone)
-    if known and before is None:
+    if found is not None and before in (None, text):
         return
-    if known and before == text:
-        return
-    if known:
+    if found is not None:
         zones.forget(host.run, p.zone)
     try:
-        zones.configure(host.run, p.zone, path)
+        zones.configure(host.run, p.zone, without_returns(path, text, f"{copy}~"))
     except CommandFailed:
         # zonecfg(8) keeps what stood before the mistake: half a configuration, which would pass for one made by hand.
         if p.zone in zones.zones(host.run):
@@ -89,8 +130,15 @@ def configure(host: Host, p: Params, known: bool) -> None:
         file.write(text)
 
 
-def sets_autoboot(text: str) -> bool:
-    return any("".join(line.split()) == "setautoboot=true" for line in text.splitlines())
+def without_returns(path: str, text: str, plain: str) -> str:
+    """The path of a zone's file, or of a copy: to zonecfg(8) the carriage returns of an editor are part of words."""
+    with open(path, "rb") as file:
+        if b"\r" not in file.read():
+            return path
+    os.makedirs(os.path.dirname(plain), 0o700, exist_ok=True)
+    with open(os.open(plain, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as copy:
+        copy.write(text)
+    return plain
 
 
 def autoboot(zone: str) -> ConfigProblem:
@@ -98,63 +146,178 @@ def autoboot(zone: str) -> ConfigProblem:
                          f"set autoboot=false in the zone's file, or: zonecfg -z {zone} set autoboot=false")
 
 
-def attach(host: Host, zone: str) -> None:
-    """Attach as it is; where the brand says that its packages lag behind the host's, attach with an update."""
-    path = zones.zones(host.run)[zone].path
-    zoneroot.mount_last(host.run, path)
-    try:
-        zones.act(host.run, zone, "attach", timeout_s=ATTACH_S)
-    except ZoneFailed as refused:
-        if not os.path.isdir(path) or not os.listdir(path):
-            raise ZoneNotInstalled(f"zone {zone} has never been installed at {path}",
-                                   f"once, where its pool is imported: zoneadm -z {zone} install; then zoneadm -z "
-                                   f"{zone} detach", refused.said) from None
-        if not any(word in (refused.said or "") for word in ("-u", "update", "out of sync", "older", "newer")):
-            raise
-        zones.act(host.run, zone, "attach", "-u", timeout_s=ATTACH_S)
-    zoneroot.keep(host.run, path)
-
-
 def stop(host: Host, p: Params) -> None:
-    """Shut down, halt what does not end in time, and detach. Raises ZoneFailed."""
+    """Shut down, halt what does not end in time, and detach. Raises ZoneFailed, which names who holds it."""
     found = zones.zones(host.run).get(p.zone)
-    if found is None or found.state in ("configured", "unavailable"):
+    if found is None or found.state in ("configured", "unavailable", "incomplete"):
         return
+    rules = brand(found.brand)
     if found.state == "running":
+        shut_down(host, p.zone, rules)
+    empty = rules.files and not has_files(found.path)
+    if found.state != "installed" or not empty:
         try:
-            zones.act(host.run, p.zone, "shutdown", timeout_s=SHUTDOWN_S)
+            # Also when it has shut down: it counts as installed before its brand's last script has ended (zoneadmd.c).
+            patiently(host, p, found.path, "halt", HALT_S)
         except ZoneFailed:
-            # A zone that does not shut down in its time is halted: the group must be able to move.
-            zones.act(host.run, p.zone, "halt", timeout_s=HALT_S)
-    elif found.state != "installed":
-        zones.act(host.run, p.zone, "halt", timeout_s=HALT_S)
-    zones.act(host.run, p.zone, "detach", timeout_s=ATTACH_S)
+            if is_up(host, p.zone):
+                raise
+    if empty:
+        let_go(host, p.zone, rules)
+        return
+    try:
+        patiently(host, p, found.path, "detach", ATTACH_S)
+    except ZoneFailed as failed:
+        if failed.busy:
+            raise
+        # A detach writes into the zone's pool, which may be full; its next owner attaches it without that as well.
+        let_go(host, p.zone, rules)
+
+
+def shut_down(host: Host, zone: str, rules: Brand) -> None:
+    """Give it its time, whoever has told it first; then it may be halted, as the group must be able to move."""
+    waits_s = zones_stop_s(host)
+    within_s = min(rules.stop_s + max(waits_s - ZONES_STOP_S, 0), SHUTDOWN_MOST_S)
+    until = time.monotonic() + within_s * host.stretch
+    try:
+        zones.act(host.run, zone, "shutdown", timeout_s=within_s)
+        return
+    except ZoneFailed as failed:
+        # svc:/system/zones shuts all zones down with the host. Without a time of its own zoneadmd does not wait at all.
+        while (failed.ending or not waits_s) and time.monotonic() < until and is_up(host, zone):
+            time.sleep(LOOK_AGAIN_S)
+    if rules.machine and is_up(host, zone):
+        host.run([PKILL, "-KILL", "-z", zone, rules.machine], timeout_s=MARK_S)
+
+
+def zones_stop_s(host: Host) -> int:
+    """How long this host lets a zone shut down: an administrator may have given its databases more."""
+    try:
+        said = smf.values(host.run, ZONES, "stop/timeout_seconds")
+    except SundogError:
+        said = ""
+    return int(said) if said.isdigit() else ZONES_STOP_S
+
+
+def is_up(host: Host, zone: str) -> bool:
+    found = zones.zones(host.run).get(zone)
+    return found is not None and found.state not in AT_REST
+
+
+def patiently(host: Host, p: Params, path: str, command: str, within_s: float) -> None:
+    """Again and again while it is busy: who was told to end a moment ago may not be gone yet."""
+    for pause_s in (*BUSY_PAUSES_S, None):
+        try:
+            zones.act(host.run, p.zone, command, timeout_s=within_s)
+            return
+        except ZoneFailed as failed:
+            if pause_s is None:
+                from sundog.resource.parts import holding
+                failed.what += holding.sentence(host, holding.below(host, path))
+            if pause_s is None or not failed.busy:
+                raise
+        time.sleep(pause_s)
+
+
+def end(host: Host, p: Params, fmri: str) -> None:
+    """What runs of the instance is the zone's own zoneadmd."""
+    stop(host, p)
+
+
+def came_up(host: Host, p: Params) -> bool:
+    """Nothing has. But a host that crashed with it on illumos shows it installed, and `pkg update` fails for that."""
+    found = zones.zones(host.run).get(p.zone)
+    if found is not None and found.state == "installed" and brand(found.brand).files and not has_files(found.path):
+        let_go(host, p.zone, brand(found.brand))
+    return False
 
 
 def probe(host: Host, p: Params) -> State:
+    """Does it run, and does its own SMF run its services? Two commands for all zones of the host."""
     found = zones.zones(host.run).get(p.zone)
+    if found is not None and found.state == "installed" and attended(p.zone):
+        return State(Condition.UNKNOWN, f"zone {p.zone} is halted, or between its end and its next start")
     if found is None or found.state in AT_REST:
-        return State(Condition.OFFLINE, found.state if found else "not configured")
-    if found.state == "running":
-        return State(Condition.ONLINE, found.state)
-    return State(Condition.FAILED if found.state == "incomplete" else Condition.UNKNOWN, found.state)
+        return State(Condition.OFFLINE, f"zone {p.zone} is {found.state if found else 'not configured'}")
+    if found.state in PASSING:
+        return State(Condition.UNKNOWN, f"zone {p.zone} is {found.state}")
+    if found.state != "running":
+        return State(Condition.FAILED, f"zone {p.zone} is {found.state}")
+    if brand(found.brand).smf and lowered(host, p.zone):
+        return State(Condition.FAILED, f"zone {p.zone} runs without its services: {MULTI_USER} is disabled in it")
+    return State(Condition.ONLINE, found.state)
 
 
-def preflight(host: Host, p: Params) -> List[Problem]:
+def attended(zone: str) -> bool:
+    """Has it a zoneadmd yet? For a moment a zone that reboots itself counts as installed (zoneadmd.c, Z_REBOOT)."""
+    door = os.path.join(DOORS, f"{zone}.zoneadmd_door")
+    return os.path.exists(door) and not os.path.isfile(door)        # where none is attached there is an empty file
+
+
+def lowered(host: Host, zone: str) -> bool:
+    """Has somebody taken the zone below multi-user, as `init s` does? What its file has it boot to is as wanted."""
+    try:
+        states = smf.in_zones(host.run, MULTI_USER)
+        return states.get(zone) == smf.DISABLED and smf.lowered_to(host.run, zone) not in ("", "all")
+    except SundogError:
+        return False                    # one zone that does not answer says nothing against the others
+
+
+def second_look(host: Host, p: Params) -> State:
+    """Ask the zone's own SMF, where zoneadm has told nothing."""
+    text = zonefile.text_of(carried(p)) or ""
+    if not brand(zonefile.settings(text).get("brand", "")).smf:
+        return State(Condition.UNKNOWN, "a zone of its brand has no SMF to ask")
+    if smf.answers_in(host.run, p.zone):
+        return State(Condition.ONLINE, "its svc.configd answers")
+    return State(Condition.FAILED, f"zone {p.zone} does not answer: svcs -z {p.zone}")
+
+
+def holders(host: Host, p: Params) -> List[str]:
+    """Who of the host itself uses the zone's files."""
+    from sundog.resource.parts import holding
+    found = zones.zones(host.run).get(p.zone)
+    return [] if found is None else holding.processes(host, holding.below(host, found.path))
+
+
+def known(host: Host, p: Params) -> Dict[str, str]:
+    """What it needs of a host beside its pool, if it runs here."""
+    from sundog.resource.parts import zoneneeds
+    found = zones.zones(host.run).get(p.zone)
+    if found is None or found.state != "running":
+        return {}
+    return {zoneneeds.thing(p.zone): zoneneeds.told(host, found, zonefile.text_of(carried(p)) or "")}
+
+
+def lacks(p: Params, files: Mapping[str, str]) -> List[Problem]:
+    problem = brand_problem(p.zone, files.get(p.config, ""))
+    return [problem] if problem is not None else []
+
+
+def brand_problem(zone: str, text: str) -> Optional[Problem]:
+    """Has this host the brand that a zone's file names? `create` alone takes the host's own."""
+    name = zonefile.settings(text).get("brand", "")
+    if not name or not os.path.isdir(BRANDS) or os.path.isdir(os.path.join(BRANDS, name)):
+        return None
+    return Problem(f"zone {zone}: this host has no brand {name}",
+                   "'pkg list -a \"*brand*\"' names its package, pkg install brings it")
+
+
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
     """Could the zone be configured and attached here, and will the host leave it alone?"""
-    text = text_of(carried(p))
+    from sundog.resource.parts import zoneneeds
+    text = zonefile.text_of(carried(p))
     if text is None:
-        return [Problem(f"zone {p.zone}: {carried(p)} is not there", "sundog apply the configuration again")]
+        return [Problem(f"zone {p.zone}: {carried(p)} is not there",
+                        "sundog apply the configuration again")]
     problems = []
     found = zones.zones(host.run).get(p.zone)
-    if sets_autoboot(text) or found is not None and zones.boots_by_itself(host.run, p.zone):
+    if zonefile.sets_autoboot(text) or found is not None and zones.boots_by_itself(host.run, p.zone):
         refused = autoboot(p.zone)
         problems.append(Problem(refused.what, refused.remedy))
-    brand = next((line.partition("=")[2].strip() for line in text.splitlines()
-                  if line.strip().startswith("set brand")), "")
-    if brand and os.path.isdir(BRANDS) and not os.path.isdir(os.path.join(BRANDS, brand)):
-        problems.append(Problem(f"zone {p.zone}: this host has no brand {brand}", f"pkg install the brand {brand}"))
+    problems += [wrong for wrong in (brand_problem(p.zone, text), other(p, found)) if wrong is not None]
+    problems += zoneneeds.problems(host, p.zone, zoneneeds.of(known, p.zone), text)
     if found is not None and found.state not in AT_REST:
         problems.append(Problem(f"zone {p.zone} is {found.state} here although its group does not run here",
-                                f"zoneadm -z {p.zone} halt"))
+                                ending(p.zone, found.state)))
     return problems

@@ -6,12 +6,14 @@ when svc.startd has given it up, which it does with a start that failed and on s
 import os
 import signal
 import time
-from typing import List
+from functools import lru_cache
+from typing import Collection, Dict, List, NamedTuple, Sequence, Tuple
 
 from sundog.errors import SundogError
 from sundog.solaris.run import CommandFailed, Run
 
 CTSTAT = "/usr/bin/ctstat"
+PS = "/usr/bin/ps"
 LOOK_S = 20.0
 ENDED_WITHIN_S = 5.0
 _PAUSE_S = 0.05
@@ -19,6 +21,13 @@ _PAUSE_S = 0.05
 
 class NotEnded(SundogError):
     """A process takes no signal: it waits in the kernel."""
+
+
+class Contract(NamedTuple):
+    zone: bool                          # is it of another zone?
+    fmri: str
+    members: Tuple[int, ...]
+    method: str = ""                    # which one has begun it: "start", "stop"
 
 
 def end_all(run: Run, fmri: str) -> None:
@@ -44,19 +53,71 @@ def left(run: Run, fmri: str, number: int = 0) -> List[int]:
     return [pid for pid in members(run, fmri) if pid != os.getpid() and _signal(pid, number)]
 
 
+def go_on(run: Run, fmris: Collection[str]) -> None:
+    """Let the processes of these instances go on that a signal has stopped: they take none that ends them before.
+
+    Raises CommandFailed.
+    """
+    for one in contracts(run):
+        if one.fmri in fmris and not one.zone:
+            for pid in one.members:
+                _signal(pid, signal.SIGCONT)
+
+
 def members(run: Run, fmri: str) -> List[int]:
     """The pids of all that is in contracts of an instance. Raises CommandFailed."""
+    return [pid for one in contracts(run) if one.fmri == fmri and not one.zone for pid in one.members]
+
+
+def owners(run: Run) -> Dict[int, str]:
+    """Pid -> the instance of this zone whose methods have begun it; "" for others. Raises CommandFailed."""
+    return {pid: "" if one.zone else one.fmri for one in contracts(run) for pid in one.members}
+
+
+def stopped(run: Run, fmri: str) -> Tuple[int, ...]:
+    """The processes of an instance, if each one is stopped, by a signal or a debugger. Raises CommandFailed."""
+    pids = members(run, fmri)
+    if not pids:
+        return ()
+    done = run([PS, "-e", "-o", "pid=", "-o", "s="], timeout_s=LOOK_S)
+    if not done.ok:
+        raise CommandFailed(done)
+    rows = _states(done.out)
+    states = {pid: rows[str(pid)] for pid in pids if rows.get(str(pid), "Z")[0] != "Z"}
+    return tuple(sorted(states)) if all(state[0] in "Tt" for state in states.values()) else ()
+
+
+@lru_cache(2)                           # a monitor reads one answer for each of hundreds of instances
+def _states(text: str) -> Dict[str, str]:
+    return dict(line.split()[:2] for line in text.splitlines() if len(line.split()) > 1)
+
+
+def halted(pids: Sequence[int]) -> str:
+    return f"all its processes are stopped, by a signal or a debugger: {' '.join(map(str, pids))}"
+
+
+def contracts(run: Run) -> List[Contract]:
+    """All process contracts, those of the zones too. Raises CommandFailed."""
     done = run([CTSTAT, "-v", "-t", "process"], timeout_s=LOOK_S)
     if not done.ok:
         raise CommandFailed(done)
-    found: List[int] = []
-    pids: List[int] = []
-    for line in done.out.splitlines():
+    return list(_listed(done.out))
+
+
+@lru_cache(2)
+def _listed(text: str) -> List[Contract]:
+    found: List[Contract] = []
+    for line in text.splitlines():
         key, _, value = line.strip().partition(":")
-        if key == "member processes":
-            pids = [int(word) for word in value.split() if word.isdigit()]
-        elif key == "service fmri" and value.strip() == fmri:
-            found += pids
+        row = line.split()
+        if line[:1].isdigit() and len(row) > 1:         # CTID ZONEID TYPE …
+            found.append(Contract(row[1] != "0", "", ()))
+        elif found and key == "member processes":
+            found[-1] = found[-1]._replace(members=tuple(int(word) for word in value.split() if word.isdigit()))
+        elif found and key == "service fmri":
+            found[-1] = found[-1]._replace(fmri=value.strip())
+        elif found and key == "aux":
+            found[-1] = found[-1]._replace(method=value.strip())
     return found
 
 

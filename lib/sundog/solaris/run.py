@@ -9,7 +9,7 @@ import os
 import select
 import signal
 import time
-from typing import Callable, Dict, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Callable, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from sundog.errors import SundogError
 from sundog.solaris import unended
@@ -22,6 +22,8 @@ LOOK_EACH_S = 0.05
 KILLED_WITHIN_S = 1.5
 #: So many of one command may hang like that before it is not started again.
 MOST_UNENDED = 4
+#: Of a command that may print no more than `most` what comes after this is counted and forgotten.
+KEPT_BYTES = 4096
 
 
 class Done(NamedTuple):
@@ -32,6 +34,7 @@ class Done(NamedTuple):
     err: str
     timed_out: bool
     took_s: float
+    flooded: bool = False               # it was killed for all that it printed, not for the time it took
 
     @property
     def ok(self) -> bool:
@@ -50,13 +53,20 @@ class Done(NamedTuple):
 
 #: What adapters call: run(argv, timeout_s=…, input=…).
 Run = Callable[..., Done]
+#: Starts a command in a process group of its own: its words; what are its input (None: nothing), output and errors.
+Start = Callable[[Sequence[str], Optional[int], int, int], int]
+
+
+def named(argv: Sequence[str]) -> str:
+    """What an error calls a command. What a shell is given is an operator's own, and may have a secret in it."""
+    return f"{argv[0]} -c …" if argv[0].endswith("/sh") and "-c" in argv[1:2] else " ".join(argv)
 
 
 class CommandFailed(SundogError):
     """A command of the host failed in a way that its adapter knows no better word for."""
 
     def __init__(self, done: Done, remedy: str = "") -> None:
-        name = " ".join(done.argv)
+        name = named(done.argv)
         how = f"did not end within {done.took_s:.0f} s" if done.timed_out else f"failed with status {done.rc}"
         super().__init__(f"'{name}' {how}", remedy or f"run '{name}' by hand to see why", done.last_line or None)
         self.done = done
@@ -75,20 +85,26 @@ def never() -> bool:
 
 
 def run(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None,
-        over: Callable[[], bool] = never) -> Done:
+        over: Callable[[], bool] = never, start: Optional[Start] = None, most: Optional[int] = None) -> Done:
     """Run `argv` and wait for it; past `timeout_s` it is killed with the processes of its group.
 
     One that does not even end then, because it hangs in the kernel, is left behind. Raises CommandNotRun.
-    `over`: does nobody wait for it any more? It is killed then, too.
+    `over`: does nobody wait for it any more? It is killed then, too. So is what prints `most` bytes.
     A command that fails is no error here: the adapter reads what it said.
     """
+    return begin(argv, timeout_s=timeout_s, input=input, over=over, start=start, most=most)()
+
+
+def begin(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None, over: Callable[[], bool] = never,
+          start: Optional[Start] = None, most: Optional[int] = None) -> Callable[[], Done]:
+    """The same in two steps: what comes back waits for it, and is to be called once."""
     began = time.monotonic()
     _refuse_to_pile_up(argv)
     ends: List[int] = []
     try:
         for _ in range(2 if input is None else 3):
             ends += os.pipe()
-        pid = spawn(argv, None if input is None else ends[4], ends[1], ends[3])
+        pid = (start or spawn)(argv, None if input is None else ends[4], ends[1], ends[3])
     except OSError as error:
         for end in ends:
             os.close(end)
@@ -96,17 +112,21 @@ def run(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None,
     for end in ends[1], ends[3], *ends[4:5]:
         os.close(end)
     feed = None if input is None else ends[5]
-    conversation = Conversation(pid, argv, {ends[0]: [], ends[2]: []}, feed, (input or "").encode(), over)
-    timed_out = conversation.hold(began + timeout_s)
-    texts = [b"".join(parts).decode("utf-8", "replace") for parts in conversation.heard.values()]
-    return Done(tuple(argv), conversation.rc, texts[0], texts[1], timed_out, time.monotonic() - began)
+    conversation = Conversation(pid, argv, {ends[0]: [], ends[2]: []}, feed, (input or "").encode(), over, most)
+
+    def wait() -> Done:
+        timed_out = conversation.hold(began + timeout_s)
+        texts = [b"".join(parts).decode("utf-8", "replace") for parts in conversation.heard.values()]
+        return Done(tuple(argv), conversation.rc, texts[0], texts[1], timed_out, time.monotonic() - began,
+                    conversation.floods)
+    return wait
 
 
 def _refuse_to_pile_up(argv: Sequence[str]) -> None:
     """What is asked again and again must not fill the process table while a device hangs."""
     pids = unended.same(argv)
     if len(pids) >= MOST_UNENDED:
-        raise CommandNotRun(f"'{' '.join(argv)}' is not started again: {len(pids)} of it were killed and have not "
+        raise CommandNotRun(f"'{named(argv)}' is not started again: {len(pids)} of it were killed and have not "
                             f"ended", f"they wait for a device: ps -fp {','.join(map(str, pids))}; iostat -En; a reset "
                             "ends them")
 
@@ -121,16 +141,17 @@ def _not_run(command: str, error: OSError) -> CommandNotRun:
     return CommandMissing(what, f"ls -l {command}; if it is a script: head -1 {command}")
 
 
-def spawn(argv: Sequence[str], stdin: Optional[int], out: int, err: int) -> int:
+def spawn(argv: Sequence[str], stdin: Optional[int], out: int, err: int,
+          environment: Mapping[str, str] = ENVIRONMENT) -> int:
     """Start `argv` in a process group of its own; its pid. Raises OSError."""
     if _thread._count():
         # Not for a method, which is alone and would pay for importing ctypes.
         from sundog.solaris.unlocked import posix_spawn
-        return posix_spawn(argv[0], argv, ENVIRONMENT, ends=(stdin, out, err), sigdef=[signal.SIGPIPE],
+        return posix_spawn(argv[0], argv, environment, ends=(stdin, out, err), sigdef=[signal.SIGPIPE],
                            **for_children())
     first = (os.POSIX_SPAWN_DUP2, stdin, 0) if stdin is not None else \
         (os.POSIX_SPAWN_OPEN, 0, "/dev/null", os.O_RDONLY, 0)
-    return os.posix_spawn(argv[0], list(argv), ENVIRONMENT, setpgroup=0, setsigdef=[signal.SIGPIPE], **for_children(),
+    return os.posix_spawn(argv[0], list(argv), environment, setpgroup=0, setsigdef=[signal.SIGPIPE], **for_children(),
                           file_actions=[first, (os.POSIX_SPAWN_DUP2, out, 1), (os.POSIX_SPAWN_DUP2, err, 2)])
 
 
@@ -138,10 +159,11 @@ class Conversation:
     """The pipes to a running command, until it has ended."""
 
     def __init__(self, pid: int, argv: Sequence[str], heard: Dict[int, List[bytes]], feed: Optional[int],
-                 text: bytes, over: Callable[[], bool]) -> None:
+                 text: bytes, over: Callable[[], bool], most: Optional[int] = None) -> None:
         self.pid, self.argv, self.heard, self.feed, self.text, self.over = pid, argv, heard, feed, text, over
+        self.most, self.printed = most, 0
         self.rc = 0
-        self.ended = False
+        self.ended = self.killed = False
         self.open = set(heard)
         self.poll = select.poll()
         for end in heard:
@@ -150,12 +172,16 @@ class Conversation:
             os.set_blocking(feed, False)
             self.poll.register(feed, select.POLLOUT)
 
+    @property
+    def floods(self) -> bool:
+        return self.most is not None and self.printed >= self.most
+
     def hold(self, deadline: float) -> bool:
         """Read, write and wait until the command has ended; True if it had to be killed."""
         timed_out = not self.ends_by(deadline)
         if timed_out:
             self.kill()
-        while self.exchange(0):
+        while not self.floods and self.exchange(0):
             continue
         for end in (*self.open, *(() if self.feed is None else (self.feed,))):
             os.close(end)
@@ -165,7 +191,7 @@ class Conversation:
         """Read, write and wait; has the command ended by that instant?"""
         pause = 0.001
         left = deadline - time.monotonic()
-        while not self.ended and left > 0 and not self.over():
+        while not self.ended and left > 0 and not self.over() and (self.killed or not self.floods):
             if not self.exchange(min(LOOK_EACH_S, left)):
                 self.reap()
             if not self.open and not self.ended:
@@ -179,6 +205,7 @@ class Conversation:
 
     def kill(self) -> None:
         """End it with its group. What a signal does not end is left behind, as if it had ended by it."""
+        self.killed = True
         unended.add(self.pid, self.argv)
         try:
             os.killpg(self.pid, signal.SIGKILL)
@@ -205,7 +232,9 @@ class Conversation:
 
     def read(self, end: int) -> None:
         text = os.read(end, 65536)
-        self.heard[end].append(text)
+        if self.most is None or self.printed < KEPT_BYTES:
+            self.heard[end].append(text)
+        self.printed += len(text)
         if not text:
             self.open.discard(end)
             self.poll.unregister(end)

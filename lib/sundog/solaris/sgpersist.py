@@ -2,6 +2,7 @@
 
 Blocks; durations are seconds. Words and exit statuses as sg3_utils 1.46 has them (src/sg_persist.c, sg3_utils(8)).
 """
+import errno
 import os
 import re
 from typing import FrozenSet, NamedTuple, Optional
@@ -16,6 +17,8 @@ REGISTRANTS_ONLY, _TYPE = "Write Exclusive, registrants only", "5"
 _ILLEGAL_REQUEST, _UNIT_ATTENTION, _INVALID_OPCODE, _FILE_ERROR, _CONFLICT = 5, 6, 9, 15, 24
 #: An error of the host, as 50 and its errno; older versions say 15.
 _ERRNO = range(51, 97)
+#: illumos gives EACCES to who asks a disk for reservations and meets a conflict (sd.c).
+_CONFLICT_ON_ILLUMOS = 50 + errno.EACCES
 #: A disk reports each event (a reset, a key taken away) once, in place of what it was asked.
 _ATTENTIONS = 4
 _KEY = re.compile(r"^\s+0x([0-9a-fA-F]{1,16})\s*$", re.MULTILINE)
@@ -110,13 +113,14 @@ class Disk:
         by_hand, said = f"try: {' '.join(done.argv)}", done.last_line or None
         if done.timed_out:
             return DiskSilent(f"disk {self.path} did not answer within {done.took_s:.0f} s", by_hand, said)
-        if done.rc == _CONFLICT:
+        opened = "error opening" not in done.said
+        if done.rc == _CONFLICT or done.rc == _CONFLICT_ON_ILLUMOS and opened:
             return Conflict(f"disk {self.path} refuses it: reservation conflict", by_hand, said)
         if done.rc in (_ILLEGAL_REQUEST, _INVALID_OPCODE):
             return NotSupported(f"disk {self.path} does not know {done.argv[3].lstrip('-')} of SCSI-3 persistent "
                                 "reservations", by_hand, said)
         if done.rc == _FILE_ERROR or done.rc in _ERRNO:
-            how = "cannot be opened" if "error opening" in done.said else "does not answer"
+            how = "does not answer" if opened else "cannot be opened"
             return DiskSilent(f"disk {self.path} {how}", "check the path to it on this node: format", said)
         return ReservationFailed(f"sg_persist failed on disk {self.path} with status {done.rc}", by_hand, said)
 

@@ -1,5 +1,6 @@
 """SMF through svcs(1), svcadm(8), svcprop(1) and svccfg(8). Acts and reads; never waits for a state."""
 import os
+from functools import lru_cache
 from typing import Dict, List, NamedTuple, Sequence
 
 from sundog.solaris.run import CommandFailed, Run
@@ -11,6 +12,7 @@ SVCCFG = "/usr/sbin/svccfg"
 RESTARTER = "svc:/system/svc/restarter:default"
 PATIENCE_S = 60.0
 BATCH_PATIENCE_S = 300.0
+ZONES_S = 10.0
 
 DISABLED, OFFLINE, ONLINE, DEGRADED, MAINTENANCE = "disabled", "offline", "online", "degraded", "maintenance"
 
@@ -33,8 +35,19 @@ def states(run: Run, *patterns: str) -> Dict[str, Seen]:
     done = run([SVCS, "-H", "-o", "state,nstate,fmri", *patterns], timeout_s=PATIENCE_S)
     if not done.ok and not (done.rc == 1 and only_unmatched(done.err)):
         raise CommandFailed(done)
-    rows = (line.split() for line in done.out.splitlines())
+    return dict(_seen(done.out))
+
+
+@lru_cache(2)                           # a monitor reads one answer for each of hundreds of resources
+def _seen(text: str) -> Dict[str, Seen]:
+    rows = (line.split() for line in text.splitlines())
     return {row[2]: Seen(row[0].rstrip("*"), row[1]) for row in rows if len(row) == 3}
+
+
+def explanation(run: Run, fmris: Sequence[str]) -> str:
+    """What `svcs -x` prints, or its complaint."""
+    done = run([SVCS, "-x", *fmris], timeout_s=PATIENCE_S)
+    return (done.out or done.err).strip()
 
 
 def only_unmatched(err: str) -> bool:
@@ -50,6 +63,13 @@ def enable(run: Run, fmris: Sequence[str]) -> None:
 def disable(run: Run, fmris: Sequence[str], *, lasting: bool = False) -> None:
     """Disable until the next boot, or with `lasting` also what was enabled for ever. Raises CommandFailed."""
     act(run, "disable", [] if lasting else ["-t"], fmris)
+
+
+def enable_once(run: Run, fmri: str) -> None:
+    """Enable for good what its manifest leaves disabled, once: sundog/begun keeps that. Raises CommandFailed."""
+    if values(run, fmri, "sundog/begun", current=True) == "false":
+        act(run, "enable", [], [fmri])
+        configure(run, f"select {fmri.rpartition(':')[0]}\nsetprop sundog/begun = boolean: true\n")
 
 
 def act(run: Run, verb: str, options: List[str], fmris: Sequence[str]) -> None:
@@ -68,6 +88,29 @@ def values(run: Run, fmri: str, prop: str, *, current: bool = False) -> str:
     if "Couldn't find property" in done.err:
         return ""
     raise CommandFailed(done)
+
+
+def each(run: Run, prop: str, pattern: str) -> Dict[str, str]:
+    """FMRI -> a property of one value, of the instances that match and have it. Raises CommandFailed."""
+    done = run([SVCPROP, "-f", "-p", prop, pattern], timeout_s=PATIENCE_S)
+    if not done.ok and not done.out and "doesn't match any entities" not in done.err:
+        raise CommandFailed(done)
+    return dict(_valued(done.out))
+
+
+@lru_cache(2)
+def _valued(text: str) -> Dict[str, str]:
+    rows = (line.split(None, 2) for line in text.splitlines())          # FMRI/:properties/PG/PROP TYPE VALUE
+    return {row[0].partition("/:properties/")[0]: unquoted(row[2]) for row in rows if len(row) == 3}
+
+
+def unquoted(value: str) -> str:
+    """Without the backslashes by which svcprop keeps a value from the shell."""
+    import shlex
+    try:
+        return " ".join(shlex.split(value))
+    except ValueError:
+        return value
 
 
 def enabled(run: Run, fmri: str) -> bool:
@@ -92,6 +135,27 @@ def milestone(run: Run) -> str:
     """
     return values(run, RESTARTER, "options_ovr/milestone", current=True) \
         or values(run, RESTARTER, "options/milestone", current=True) or "all"
+
+
+def in_zones(run: Run, fmri: str) -> Dict[str, str]:
+    """Zone -> state of one instance in each running zone that has it, by one svcs. Raises CommandFailed."""
+    done = run([SVCS, "-Z", "-H", "-o", "zone,state", fmri], timeout_s=ZONES_S)
+    if done.timed_out:
+        raise CommandFailed(done)
+    rows = (line.split() for line in done.out.splitlines())
+    return {row[0]: row[1].rstrip("*") for row in rows if len(row) == 2}
+
+
+def lowered_to(run: Run, zone: str) -> str:
+    """The milestone that a zone has been taken to since it booted, by `init s` for one; "" if to none."""
+    done = run([SVCPROP, "-z", zone, "-c", "-p", "options_ovr/milestone", RESTARTER], timeout_s=ZONES_S)
+    return done.out.strip() if done.ok else ""
+
+
+def answers_in(run: Run, zone: str) -> bool:
+    """Does the zone's own SMF tell anything?"""
+    done = run([SVCS, "-z", zone, "-H", "-o", "state", RESTARTER], timeout_s=ZONES_S)
+    return done.ok and bool(done.out.strip())
 
 
 def configure(run: Run, batch: str) -> None:

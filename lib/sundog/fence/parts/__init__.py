@@ -1,0 +1,1 @@
+"""What the types of fence device share."""

@@ -1,0 +1,168 @@
+"""iscsi-target: volumes of the group's pool, served to iSCSI initiators by COMSTAR. After the pool, before the address.
+
+The GUID by which an initiator knows a disk is kept in the volume: import-lu brings it along, so the disk is the same
+from each host. Who sees what is in each host's own configuration, and so it is laid down anew at each start.
+"""
+from typing import Annotated, Dict, List, Mapping, NamedTuple, Optional, Tuple
+
+from sundog.config.fields import Field, Fmri, strangers
+from sundog.errors import SundogError
+from sundog.kinds import Condition, Permit, Problem, State, accept
+from sundog.resource import service
+from sundog.solaris import smf
+from sundog.solaris.host import Host
+from sundog.solaris.run import CommandFailed
+from sundog.solaris.storage import units
+from sundog.solaris.storage.units import ITADM, STMFADM, change
+
+TITLE = "iSCSI target"
+EXAMPLE = "{type: iscsi-target, target: 'iqn.2026-01.com.example:shop', volumes: [shopweb/disk1]}"
+METHODS_S = (300, 300)
+STARTING, STOPPING = "is being served", "is being withdrawn"
+
+SERVICES = ("svc:/system/stmf:default", "svc:/network/iscsi/target:default")
+THERE, CONFIGURED, NONE = "already exists", "already configured", "not found"
+
+
+class OtherUnit(SundogError):
+    """The volume has another GUID than the group's initiators know."""
+
+
+class IscsiName(Field):
+    """The name of an initiator or a target (RFC 7143, 4.2.7). COMSTAR has them in small letters."""
+    kind = "the name of an iSCSI node"
+    example = "iqn.2026-01.com.example:shop"
+
+    @classmethod
+    def objection(cls, text: str) -> str:
+        if not text.startswith(("iqn.", "eui.")) or text != text.lower() and text.startswith("iqn."):
+            return "it does not begin with 'iqn.', or has a capital"
+        return strangers(text, ".-:") or ("it is longer than 223 characters" if len(text) > 223 else "")
+
+
+class TargetName(IscsiName):
+    """One that the group has for itself."""
+    exclusive = "iSCSI target"
+    before_address = True
+
+
+class Volume(Field):
+    """A volume of a pool (zfs create -V)."""
+    kind = "the name of a volume"
+    example = "shopweb/disk1"
+    exclusive = "volume"
+
+    @classmethod
+    def objection(cls, text: str) -> str:
+        return "it is not POOL/NAME" if "/" not in text.strip("/") else strangers(text, "/_-.:")
+
+    @property
+    def file(self) -> str:
+        return units.VOLUMES[0] + self
+
+
+class Params(NamedTuple):
+    target: Annotated[TargetName, "its name, the same on each host"]
+    volumes: Annotated[Tuple[Volume, ...], "what it serves, as logical units 0, 1, …"]
+    initiators: Annotated[Optional[Tuple[IscsiName, ...]], "who sees them", "every initiator"] = None
+
+
+def thing(volume: str) -> str:
+    """A volume among what is known of a group."""
+    return f"volume {volume}"
+
+
+def start(host: Host, p: Params, permit: Permit) -> None:
+    """Raises OtherUnit, CommandFailed."""
+    for one in SERVICES:
+        service.start(host, service.Params(Fmri(one)), permit)
+    if probe(host, p).condition is Condition.ONLINE:
+        return
+    for volume in set(p.volumes) - set(units.served(host.run)):
+        bring(host, volume)
+    served = units.served(host.run)
+    for volume in p.volumes:
+        wanted = permit.known.get(thing(volume), "")
+        if wanted and served.get(volume) != wanted:
+            raise OtherUnit(f"{volume} has the GUID {served.get(volume)}, and the group's initiators know {wanted}",
+                            f"if it was replaced on purpose: {accept()}")
+    change(host.run, ITADM, "create-target", "-n", p.target, fine=CONFIGURED)
+    # A target joins a group only while it is offline, and without a group it would serve what others are to serve.
+    if units.targets(host.run).get(p.target) != "Offline":
+        change(host.run, STMFADM, "offline-target", p.target)
+    change(host.run, STMFADM, "create-tg", p.target, fine=THERE)
+    change(host.run, STMFADM, "add-tg-member", "-g", p.target, p.target, fine=THERE)
+    for one in p.initiators or ():
+        change(host.run, STMFADM, "create-hg", one, fine=THERE)
+        change(host.run, STMFADM, "add-hg-member", "-g", one, one, fine=THERE)
+    for number, volume in enumerate(p.volumes):
+        show(host, p, served[volume], number)
+    change(host.run, STMFADM, "online-target", p.target)
+
+
+def bring(host: Host, volume: Volume) -> None:
+    try:
+        change(host.run, STMFADM, "import-lu", volume.file)
+    except CommandFailed as failed:
+        failed.remedy = (f"have the resource need its pool's; if it never was a logical unit: "
+                         f"stmfadm create-lu {volume.file}")
+        raise
+
+
+def show(host: Host, p: Params, unit: str, number: int) -> None:
+    """Let those see it who may, and nobody besides: what a crash has left says who might once."""
+    if host.run([STMFADM, "list-view", "-l", unit], timeout_s=units.LOOK_S).ok:
+        change(host.run, STMFADM, "remove-view", "-l", unit, "-a")
+    for one in p.initiators or ("",):
+        change(host.run, STMFADM, "add-view", "-n", str(number), "-t", p.target, *(["-h", one] if one else []), unit)
+
+
+def stop(host: Host, p: Params) -> None:
+    """Withdraw the target, then its volumes, so that the pool can be exported. Raises CommandFailed."""
+    if not runs(host):
+        return
+    if p.target in units.targets(host.run):
+        change(host.run, STMFADM, "offline-target", p.target, fine=NONE)
+        change(host.run, ITADM, "delete-target", "-f", p.target, fine=NONE)
+    served = units.served(host.run)
+    for volume in p.volumes:
+        if volume in served:
+            change(host.run, STMFADM, "delete-lu", served[volume], fine=NONE)
+
+
+def runs(host: Host) -> bool:
+    """Does COMSTAR? Where it does not, nothing is served."""
+    seen = smf.states(host.run, SERVICES[0]).get(SERVICES[0])
+    return seen is not None and seen.state == smf.ONLINE
+
+
+def probe(host: Host, p: Params) -> State:
+    """As COMSTAR says, by two commands for all targets of the host."""
+    state = units.targets(host.run).get(p.target, "")
+    if not state:
+        return State(Condition.OFFLINE, f"there is no target {p.target} on this host")
+    served = units.served(host.run)
+    lacking = [volume for volume in p.volumes if volume not in served]
+    if state != "Online" or lacking:
+        return State(Condition.FAILED, f"{lacking[0]} is not served" if lacking else f"{p.target} is {state.lower()}")
+    return State(Condition.ONLINE, f"{p.target} is online")
+
+
+def known(host: Host, p: Params) -> Dict[str, str]:
+    """The GUIDs by which initiators know the volumes."""
+    served = units.served(host.run)
+    return {thing(volume): served[volume] for volume in p.volumes if volume in served}
+
+
+def came_up(host: Host, p: Params) -> bool:
+    """A crash leaves the target in the host's configuration, without its volumes: it answers, and has nothing."""
+    if runs(host) and p.target in units.targets(host.run):
+        change(host.run, ITADM, "delete-target", "-f", p.target, fine=NONE)
+    return False
+
+
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+    """Has this host COMSTAR, with its iSCSI part?"""
+    there = smf.states(host.run, *SERVICES)
+    return [Problem(f"this host has no {one}", "pkg install storage-server, or network/iscsi/target")
+            for one in SERVICES if one not in there]

@@ -1,0 +1,114 @@
+"""nfs-share: a folder of the group that NFS clients mount. After its file system, before its address.
+
+NFSv4 clients get their locks back from another host only if that knows them, and gives them time (its grace period).
+What a server knows of them is in /var/nfs. It is kept beside the folder as well, and the next host's server reads it
+when that begins (nfs4_state.c, rfs4_ss_init; nfsd.c); one that runs already is begun anew for it.
+"""
+import os
+from typing import Annotated, List, Mapping, NamedTuple, Optional
+
+from sundog.config.fields import AbsPath, Fmri
+from sundog.errors import SundogError
+from sundog.kinds import Permit, Problem, State
+from sundog.resource import service
+from sundog.resource.parts import sharing
+from sundog.resource.parts.sharing import SharedFolder, ShareOptions
+from sundog.solaris import smf
+from sundog.solaris.host import Host
+from sundog.solaris.log import log
+from sundog.solaris.storage import shares
+
+TITLE = "NFS share"
+EXAMPLE = "{type: nfs-share, path: /shop/files, options: 'rw=@10.0.0.0/24'}"
+STARTING, STOPPING = "is being shared", "is being unshared"
+
+SERVER = "svc:/network/nfs/server:default"
+SHELL = "/sbin/sh"
+KNOWN, GRACE = "/var/nfs/v4_state", "/var/nfs/v4_oldstate"
+KEPT = ".nfs-clients"
+COPY_S = 20.0
+#: As `sh -c SCRIPT sundog KNOWN GRACE PLACE`; a host whose server never ran has no such folders. In the grace period a
+#: client that has not come back yet is in the second alone. A client's file has a name of its own (rfs4_ss_clid).
+KEEP = ('test -d "$1" && test -d "$2" || exit 0; test -d "$3" && '
+        'test "$( (ls "$1"; ls "$2") | sort -u)" = "$(ls "$3")" && exit 0; rm -rf "$3.new"; mkdir -m 700 "$3.new" && '
+        'for from in "$2" "$1"; do for one in "$from"/*; do test ! -f "$one" || cp -p "$one" "$3.new" || exit 1; done; '
+        'done && rm -rf "$3" && mv "$3.new" "$3"')
+#: As `sh -c SCRIPT sundog PLACE GRACE KNOWN`. What a client has put in the place is not taken for ours.
+BRING = ('test -O "$1" && test -d "$2" || exit 0; cd "$1" || exit 1; for one in *; do '
+         'test ! -f "$one" || test -e "$2/$one" || test -e "$3/$one" || { cp -p "$one" "$2" && echo "$one"; }; done')
+
+
+class ClientsFolder(AbsPath):
+    """It is replaced whole: under a name of its own nothing else can be lost."""
+    kind = "the path of a folder for this alone"
+    example = f"/shop/{KEPT}"
+
+    @classmethod
+    def objection(cls, text: str) -> str:
+        return super().objection(text) or ("" if text.endswith(f"/{KEPT}") else f"its last part is not {KEPT}")
+
+
+class Params(NamedTuple):
+    path: Annotated[SharedFolder, "the folder"]
+    options: Annotated[Optional[ShareOptions], "options of share_nfs(8)", "all may read and write"] = None
+    clients: Annotated[Optional[ClientsFolder], "where it is kept who the clients are",
+                       "`.nfs-clients` in the folder"] = None
+
+
+def start(host: Host, p: Params, permit: Permit) -> None:
+    """Raises ConfigProblem, CommandFailed, ServiceFailed."""
+    # Also if it is shared: on Solaris 11.4 a share is kept in the pool, and after a crash the import publishes it.
+    if os.path.isdir(p.path) and bring(host, p):
+        begin_anew(host)
+    sharing.begin(host, "nfs", SERVER, p.path, options=p.options or "")
+
+
+def bring(host: Host, p: Params) -> bool:
+    """Tell this host's server of the clients that it does not know yet. Are there any?"""
+    done = host.run([SHELL, "-c", BRING, "sundog", place(p), GRACE, KNOWN], timeout_s=COPY_S)
+    if not done.ok:
+        log(f"sundog: NFSv4 clients of {p.path} lose their locks: {done.last_line or 'who they are is not readable'}")
+    return bool(done.out.strip())
+
+
+def place(p: Params) -> str:
+    return p.clients or f"{p.path}/{KEPT}"
+
+
+def begin_anew(host: Host) -> None:
+    """It reads of the clients only when it begins. What was shared for a while only its stop has forgotten."""
+    server = service.Params(Fmri(SERVER))
+    if smf.states(host.run, SERVER).get(SERVER, smf.Seen(smf.DISABLED, "-")).state != smf.ONLINE:
+        return
+    before = [one for one in shares.shares() if one.kind == "nfs"]
+    service.stop(host, server)
+    service.start(host, server, Permit(0, False, ""))
+    for one in before:
+        if sharing.found("nfs", one.place) is None:
+            shares.share(host.run, "nfs", one.place, options=one.options)
+
+
+def stop(host: Host, p: Params) -> None:
+    """Raises CommandFailed."""
+    if sharing.found("nfs", p.path) is not None:
+        wrong = keep(host, p)
+        if wrong:
+            log(f"sundog: who the NFSv4 clients of {p.path} are cannot be noted: {wrong}")
+        shares.unshare(host.run, "nfs", p.path)
+
+
+def keep(host: Host, p: Params) -> str:
+    """Note beside the folder who its clients are now; why that cannot be done."""
+    try:
+        done = host.run([SHELL, "-c", KEEP, "sundog", KNOWN, GRACE, place(p)], timeout_s=COPY_S)
+    except SundogError as error:
+        return error.what
+    return "" if done.ok else done.last_line or "it took too long"
+
+
+def probe(host: Host, p: Params) -> State:
+    return sharing.look(host, "nfs", SERVER, p.path)
+
+
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+    return sharing.lacking(host, SERVER, "service/file-system/nfs")

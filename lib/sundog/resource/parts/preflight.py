@@ -1,0 +1,42 @@
+"""What speaks against a group on a host where it does not run: each of its resources is asked for its preflight."""
+import threading
+from typing import Callable, Dict, List, Mapping, Optional, Sequence, Tuple
+
+from sundog import resource
+from sundog.config.model import Group
+from sundog.errors import SundogError
+from sundog.solaris.host import Host
+from sundog.solaris.run import Done, Run, never
+
+
+def once(run: Run, over: Callable[[], bool] = never) -> Run:
+    """`run` for one round of looks: all pools are found by one `zpool import`, which reads every disk of the host.
+
+    `over`: nothing is to be found any more; `run` says so itself.
+    """
+    answers: Dict[Tuple[str, ...], Done] = {}
+    locks: Dict[Tuple[str, ...], threading.Lock] = {}
+
+    def asked(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
+        words = tuple(argv)
+        with locks.setdefault(words, threading.Lock()):
+            if over() or words not in answers:
+                answers[words] = run(argv, timeout_s=timeout_s, input=input)
+            return answers[words]
+    return asked
+
+
+def problems_of(host: Host, group: Group, known: Mapping[str, str] = {}) -> List[Tuple[str, str]]:
+    """Each with the name of its resource. `known`: what the cluster tells its things by."""
+    problems: List[Tuple[str, str]] = []
+    for one in group.resources:
+        try:
+            found = [*resource.RESOURCES.lacking(one.type),
+                     *resource.module(one.type).preflight(host, one.params, known)]
+            # A type does not know of which group it is asked (kinds.accept).
+            problems += [(one.name, str(problem).replace("accept GROUP", f"accept {group.name}")) for problem in found]
+        except SundogError as error:
+            problems.append((one.name, str(error)))
+        except OSError as error:
+            problems.append((one.name, f"{error.filename or 'it cannot be looked at'}: {error.strerror}"))
+    return problems

@@ -1,0 +1,45 @@
+"""What the commands of an exec resource begin with, and whether another host has it as well.
+
+A program may be on a pool of its group, so that a host without the group has not got it. Where it is tells the host
+that runs it; below /usr and the like there is no such pool.
+"""
+import os
+import shlex
+from typing import Dict, Iterable, List, Mapping, Optional
+
+from sundog.kinds import Problem
+from sundog.resource.parts import zoneneeds
+from sundog.solaris.host import Host
+
+SYSTEM = ("/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/", "/lib/")
+OWN, MOVES = "host", "pool"
+
+
+def thing(program: str) -> str:
+    """The program among what is known of a group."""
+    return f"program {program}"
+
+
+def of(commands: Iterable[Optional[str]]) -> List[str]:
+    found = []
+    for command in filter(None, commands):
+        try:
+            found.append(shlex.split(command)[0])
+        except (ValueError, IndexError):
+            continue
+    return list(dict.fromkeys(found))
+
+
+def told(host: Host, commands: Iterable[Optional[str]]) -> Dict[str, str]:
+    """Where those are that could be anywhere, on the host that runs them. Raises CommandFailed."""
+    programs = [one for one in of(commands) if not one.startswith(SYSTEM)]
+    own = zoneneeds.own(host, [os.path.realpath(one) for one in programs])
+    return {thing(one): OWN if os.path.realpath(one) in own else MOVES for one in programs}
+
+
+def problems(commands: Iterable[Optional[str]], known: Mapping[str, str]) -> List[Problem]:
+    """Those that this host lacks and that no pool will bring."""
+    return [Problem(f"this host has no {one}, which the resource runs",
+                    "install it here as well, or keep it on the group's pool")
+            for one in of(commands)
+            if (one.startswith(SYSTEM) or known.get(thing(one)) == OWN) and not os.path.exists(one)]

@@ -1,0 +1,80 @@
+"""Attaching a zone by the rules of its brand, and letting go of one that cannot be detached."""
+import os
+import shutil
+import time
+from typing import Optional
+
+from sundog.errors import SundogError
+from sundog.kinds import Permit
+from sundog.solaris.host import Host
+from sundog.solaris.zone import zoneroot, zones
+from sundog.solaris.zone.brands import Brand, brand
+from sundog.solaris.zone.zones import Zone, ZoneFailed
+
+ATTACH_S, MARK_S = 900.0, 60.0
+CONFIGURED = ("-F", "configured")       # Solaris 11.4 knows "unavailable" instead (zoneadm(8) of both)
+#: No further way is tried after that: the start method has 40 min.
+TRY_S = 1200.0
+
+
+class ZoneNotInstalled(SundogError):
+    """The zone has never been installed: there is nothing at its path to attach."""
+
+
+def attach(host: Host, name: str, permit: Permit) -> None:
+    """In the way that its brand takes first. Raises ZoneNotInstalled, ZoneFailed, RootUnknown, CommandFailed."""
+    zone = zones.zones(host.run)[name]
+    rules = brand(zone.brand)
+    if rules.roots:
+        zoneroot.mount_last(host.run, zone.path)
+    if rules.stale:
+        remove(zone.path, rules.stale)
+    ways = [*rules.attach, *([rules.force] if rules.force and permit.force else [])]
+    refused: Optional[ZoneFailed] = None
+    until = time.monotonic() + TRY_S
+    for options in ways:
+        try:
+            zones.act(host.run, name, "attach", *options, timeout_s=ATTACH_S)
+            break
+        except ZoneFailed as failed:
+            failed.said = failed.said or zones.logged(name)
+            if failed.full and rules.roots:
+                # Its root is as this host has left it, or a boot finds none: only the last one is active (keep).
+                zones.act(host.run, name, "mark", "-F", "installed", timeout_s=MARK_S)
+                return
+            if rules.files and not has_files(zone.path):
+                raise never_installed(name, zone, failed.said) from None
+            refused = refused or failed
+            if options == ways[-1] or time.monotonic() > until:
+                raise refused from None
+    if rules.roots:
+        zoneroot.keep(host.run, zone.path)
+
+
+def never_installed(name: str, zone: Zone, said: Optional[str]) -> ZoneNotInstalled:
+    return ZoneNotInstalled(f"zone {name} has never been installed at {zone.path}",
+                            f"once, where its pool is imported: zoneadm -z {name} install; then zoneadm -z {name} "
+                            f"detach; then zonecfg -z {name} delete -F", said)
+
+
+def remove(zonepath: str, below: str) -> None:
+    """What a detach would have removed; whoever is root in the zone may have made a link of the way to it."""
+    place = os.path.join(os.path.realpath(zonepath), "root", below)
+    if os.path.realpath(place) == place:
+        shutil.rmtree(place, ignore_errors=True)
+
+
+def has_files(path: str) -> bool:
+    """Has it more than the log that a boot without its pool makes there (mounts.TRACE)?"""
+    return os.path.isdir(path) and bool(set(os.listdir(path)) - {"log"})
+
+
+def let_go(host: Host, name: str, rules: Brand) -> str:
+    """Have a halted zone be no more than configured here, without a look at its files; its state. Raises ZoneFailed."""
+    last = "unavailable" if rules.let_go == CONFIGURED else "configured"
+    try:
+        zones.act(host.run, name, "mark", *rules.let_go, timeout_s=MARK_S)
+        return rules.let_go[-1]
+    except ZoneFailed:
+        zones.act(host.run, name, "mark", *(CONFIGURED if last == "configured" else (last,)), timeout_s=MARK_S)
+        return last

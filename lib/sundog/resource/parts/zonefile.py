@@ -1,0 +1,131 @@
+"""A zone's file of zonecfg(8) subcommands: what it sets, and whether a zone made by hand is another one."""
+import os
+import shlex
+from typing import Dict, Iterator, List, Optional, Sequence, Tuple
+
+from sundog.config.fields import FileName
+from sundog.kinds import Problem
+from sundog.solaris.zone.brands import BRANDS, brand
+from sundog.solaris.zone.zones import Zone
+
+
+class ZoneFile(FileName):
+    """A file of zonecfg(8) subcommands."""
+
+    @classmethod
+    def remarks(cls, text: str) -> Sequence[Tuple[str, str]]:
+        """What its brand cannot do, or wants of the file."""
+        name = settings(text).get("brand", "")
+        found = [(f"a zone of brand {name}: {what}", remedy) for what, remedy in brand(name).cannot]
+        if name == "solaris-kz" and "keysource" not in text:
+            found.append(("a zone of brand solaris-kz starts on another host only with the key of its host data, and "
+                          "this file has none", "write the file where the zone is installed: zonecfg -z NAME export"))
+        if name in ("bhyve", "kvm") and any("global-nic" in one and "mac-addr" not in one for _, one in parts(text)):
+            # OmniOS makes the VNIC with any address, and notes it on that host alone (vnic.ksh, config_vnics).
+            found.append((f"a zone of brand {name}: the network card of its guest has another MAC address on each host",
+                          "set mac-addr beside global-nic, as 'zonecfg -z NAME info net' shows it where it has run"))
+        if name and name not in BRANDS:
+            found.append((f"brand {name} is not one that Sundog knows", "try a move before you rely on it"))
+        return found
+
+
+def text_of(path: str) -> Optional[str]:
+    try:
+        with open(path, encoding="utf-8") as file:
+            return file.read()
+    except FileNotFoundError:
+        return None
+
+
+def subcommands(text: str) -> Iterator[Tuple[str, str]]:
+    """(word, the rest) of each. A ';' ends one as a line does, but not in quotes or a comment (zonecfg_lex.l)."""
+    for line in text.splitlines():
+        parts = line.split('"')
+        parts[::2] = [part.replace(";", "\n") for part in parts[::2]]
+        for one in '"'.join(parts).split("\n"):
+            word, _, rest = one.strip().replace("\t", " ").partition(" ")
+            if word.startswith("#"):
+                break
+            yield word, rest.strip()
+
+
+def settings(text: str) -> Dict[str, str]:
+    """The zone's own properties, not those of its resources: `set brand=sparse`; several may share a line with ';'.
+
+    A template brings the brand that it is named for: `create -t sparse`, `create -t SYSsolaris-kz`.
+    """
+    found: Dict[str, str] = {}
+    within = False
+    for word, rest in subcommands(text):
+        if word == "create" and "-t" in rest.split()[:-1]:
+            template = rest.split()[rest.split().index("-t") + 1]
+            named = [one for one in BRANDS if template in (one, f"SYS{one}", f"SYS{one}-minimal")]
+            found.update(zip(["brand"], named))
+        within = word in ("add", "select") or within and word not in ("end", "cancel")
+        name, equals, value = rest.partition("=")
+        if word == "set" and equals and not within:
+            found[name.strip()] = _plain(value.strip())
+    return found
+
+
+def parts(text: str) -> Iterator[Tuple[str, Dict[str, str]]]:
+    """What the zone is given: its kind (net, fs, device, …) and properties."""
+    inner: Dict[str, str] = {}
+    kind = ""
+    for word, rest in subcommands(text):
+        if word in ("add", "select"):
+            kind, inner = rest.partition(" ")[0], {}
+        elif word == "set":
+            name, _, value = rest.partition("=")
+            inner[name.strip()] = _plain(value.strip())
+        elif word == "end" and kind:
+            yield kind, inner
+            kind = ""
+
+
+def places(text: str) -> List[str]:
+    """Paths of the host that the zone is given: folders and disks mounted in it, and devices that are named whole."""
+    named = [one.get("match", "") if kind == "device" else one.get("special", "") for kind, one in parts(text)
+             if kind == "device" or kind == "fs" and one.get("type") != "zfs"]
+    return [place for place in named if place.startswith("/") and not place.startswith("/dev/zvol/")
+            and not set(place) & set(" *?[")]
+
+
+def datasets(text: str) -> List[str]:
+    """File systems of ZFS that it is given."""
+    named = [one.get("name", "") if kind == "dataset" else one.get("special", "") for kind, one in parts(text)
+             if kind == "dataset" or kind == "fs" and one.get("type") == "zfs"]
+    return [name for name in named if name and not set(name) & set(" *?[")]
+
+
+def links(text: str) -> List[str]:
+    """Links and interfaces of the host that its network is made on. OmniOS makes a VNIC itself on its `global-nic`."""
+    found = [one.get("global-nic") or one.get("physical") if kind == "net" else one.get("lower-link")
+             for kind, one in parts(text) if kind in ("net", "anet")]
+    return [name for name in found if name and name != "auto"]
+
+
+def _plain(value: str) -> str:
+    try:
+        return "".join(shlex.split(value))
+    except ValueError:
+        return value
+
+
+def sets_autoboot(text: str) -> bool:
+    return settings(text).get("autoboot") == "true"
+
+
+def objection(zone: str, text: str, found: Zone) -> Optional[Problem]:
+    """Is the zone that this host has of that name another one than the cluster's file makes?"""
+    wanted = settings(text)
+    path, brand = wanted.get("zonepath", ""), wanted.get("brand", "")
+    remedy = (f"if nothing on this host needs it: zonecfg -z {zone} delete -F, and the cluster configures it when it "
+              "starts here; else give one of them another name")
+    if path and "%" not in path and os.path.normpath(path) != os.path.normpath(found.path):
+        return Problem(f"zone {zone} was made by hand on this host, with the zonepath {found.path}; the group's is at "
+                       f"{path}", remedy)
+    if brand and found.brand and brand != found.brand:
+        return Problem(f"zone {zone} was made by hand on this host, of brand {found.brand}; the group's is of brand "
+                       f"{brand}", remedy)
+    return None

@@ -1,0 +1,88 @@
+"""What a zone needs of a host beside its pool, as told by the one where it runs: its release, and paths of the host."""
+import os
+from typing import Iterator, List, Mapping, Sequence, Tuple
+
+from sundog.kinds import Problem, accept
+from sundog.resource.parts import zonefile
+from sundog.resource.parts.zoneattach import has_files
+from sundog.solaris import release
+from sundog.solaris.host import Host
+from sundog.solaris.net import dladm, ipadm
+from sundog.solaris.storage import mnttab, zfs
+from sundog.solaris.storage.pooldisks import is_below
+from sundog.solaris.zone.brands import brand
+from sundog.solaris.zone.zones import Zone
+
+ANY = "-"                               # release: its packages are its own
+LOCAL = ("ufs", "tmpfs", "dev", "devfs")
+MOST = 8                                # paths; all of it goes into the ledger
+
+
+def told(host: Host, found: Zone, text: str) -> str:
+    """In one line, the release first. Raises CommandFailed."""
+    rules = brand(found.brand)
+    version = release.release(host.run) if rules.packaged else ANY
+    # The zone itself is there only by mistake, or where each host has a copy of its own.
+    places = [*([found.path] if rules.files else []), *zonefile.places(text)]
+    needs = dict.fromkeys([*own(host, places), *own_datasets(host, zonefile.datasets(text))])
+    return " ".join([version, *list(needs)[:MOST]])
+
+
+def own(host: Host, places: Sequence[str]) -> List[str]:
+    """Those that are the host's own: not on another pool than its root's, which may move as well, nor on a server."""
+    if not places:
+        return []
+    mounts = mnttab.mounts(host.run)
+
+    def over(place: str) -> Tuple[str, str]:
+        """Kind and pool of the file system that has it."""
+        found = [one for one in mounts if one.place == "/" or is_below(place, one.place)]
+        kind, source = max(((len(one.place), one.kind, one.source) for one in found), default=(0, "", ""))[1:]
+        return kind, source.partition("/")[0] if kind == "zfs" else ""
+
+    return [place for place in places if over(place) == over("/") or over(place)[0] in LOCAL]
+
+
+def own_datasets(host: Host, names: Sequence[str]) -> List[str]:
+    """Those of the pool that the host itself is on, which no group takes along."""
+    root = next((one.source for one in mnttab.mounts(host.run) if one.place == "/" and one.kind == "zfs"), "") \
+        if names else ""
+    return [name for name in names if root and name.partition("/")[0] == root.partition("/")[0]]
+
+
+def problems(host: Host, name: str, needs: str, text: str) -> Iterator[Problem]:
+    """What of it this host has not, as far as the zone's file still names it. Raises CommandFailed."""
+    wanted, _, rest = needs.partition(" ")
+    if wanted not in ("", ANY):
+        here = release.release(host.run)
+        if release.is_later(wanted, here):
+            yield Problem(f"zone {name} has the packages of {wanted}, and this host is older: {here}",
+                          f"update this host, as a zone does not go back; to have it tried all the same: {accept()}")
+    named, datasets = zonefile.places(text), zonefile.datasets(text)
+    zonepath = zonefile.settings(text).get("zonepath", "").replace("%{zonename}", name)
+    for place in rest.split():
+        if place == zonepath and not has_files(place):
+            yield Problem(f"zone {name} is at {place}, on the disks of the host where it runs, and cannot come here",
+                          f"move it to the group's pool, and correct its file: zoneadm -z {name} move PATH")
+        elif place in named and not os.path.exists(place) or place in datasets and not zfs.exists(host.run, place):
+            yield Problem(f"zone {name} uses {place}, which this host has not",
+                          "make it here as well, or keep it on the group's pool")
+    yield from lacking_links(host, name, zonefile.links(text))
+
+
+def lacking_links(host: Host, name: str, wanted: Sequence[str]) -> Iterator[Problem]:
+    """A VNIC is made on each host by hand. One of an IPMP group is an interface alone. Raises CommandFailed."""
+    there = {*dladm.links(host.run), *ipadm.interfaces(host.run)} if wanted else set()
+    for link in wanted:
+        if link not in there:
+            yield Problem(f"zone {name} has its network on {link}, which this host has not",
+                          f"dladm show-link names its links; if it is a VNIC: dladm create-vnic -l LINK {link}")
+
+
+def thing(name: str) -> str:
+    """The zone among what is known of a group."""
+    return f"zone {name}"
+
+
+def of(known: Mapping[str, str], name: str) -> str:
+    return known.get(thing(name), "")

@@ -1,0 +1,1 @@
+"""The host's data links, addresses and neighbours."""

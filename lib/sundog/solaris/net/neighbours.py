@@ -1,0 +1,178 @@
+"""Does another machine answer for an address that this host has? IP itself asks only before it takes an address.
+
+One probe on the interface (RFC 5227, 2.1.1; RFC 4862, 5.4), which changes no table: by libdlpi(3LIB), or by a packet
+socket where that is not to be had.
+"""
+import ctypes
+import os
+import socket
+import struct
+import time
+from typing import Any, Callable, List, Optional, Tuple
+
+ARP, IPV6, ICMPV6 = 0x0806, 0x86DD, 58
+REQUEST, SOLICITATION, ADVERTISEMENT = 1, 135, 136
+BROADCAST = b"\xff" * 6
+ALL_NODES = b"\x33\x33\0\0\0\1"
+PATIENCE_S = 0.1
+#: Where the answers are kept, by address.
+ASKED = "/var/run/sundog/addresses"
+ASK_EACH_S = 20.0
+#: Each answer is a conflict to IP, which gives an address up after 3 within 30 s of one another (ip_nce_conflict). It
+#: looks for one itself as often as this (_arp_defend_interval).
+AFTER_ANSWER_S = 300.0
+
+#: The sender's address on the link, and what it sent.
+Heard = Tuple[bytes, bytes]
+
+
+class PacketSocket:
+    def __init__(self, interface: str, kind: int) -> None:
+        # Protocol 0 until it is bound, or it hears all that there is.
+        self.socket = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, 0)
+        self.where = interface, kind
+        try:
+            self.socket.bind(self.where)
+        except OSError:
+            self.socket.close()
+            raise
+        self.mac: bytes = self.socket.getsockname()[4]
+
+    def send(self, to: bytes, message: bytes) -> None:
+        self.socket.sendto(message, (*self.where, 0, 0, to))
+
+    def receive(self, within_s: float) -> Optional[Heard]:
+        self.socket.settimeout(within_s)
+        try:
+            message, sender = self.socket.recvfrom(1514)
+        except socket.timeout:
+            return None
+        return sender[4], message
+
+    def close(self) -> None:
+        self.socket.close()
+
+
+class Dlpi:
+    """dlpi_open(3DLPI) and its like. They answer with 10000 when all is well."""
+    FINE, CURRENT, MOST = 10000, 2, 64                  # DLPI_SUCCESS, DL_CURR_PHYS_ADDR, DLPI_PHYSADDR_MAX
+
+    def __init__(self, interface: str, kind: int, library: Any) -> None:
+        self.library, self.handle = library, ctypes.c_void_p()
+        self.must(library.dlpi_open(interface.encode(), ctypes.byref(self.handle), 0))
+        try:
+            self.must(library.dlpi_bind(self.handle, ctypes.c_uint(kind), None))
+            if kind == IPV6:
+                self.must(library.dlpi_enabmulti(self.handle, ALL_NODES, ctypes.c_size_t(len(ALL_NODES))))
+            own, length = ctypes.create_string_buffer(self.MOST), ctypes.c_size_t(self.MOST)
+            self.must(library.dlpi_get_physaddr(self.handle, ctypes.c_uint(self.CURRENT), own, ctypes.byref(length)))
+        except OSError:
+            self.close()
+            raise
+        self.mac = own.raw[:length.value]
+
+    def must(self, result: int) -> None:
+        if result != self.FINE:
+            raise OSError(f"libdlpi says {result}")
+
+    def send(self, to: bytes, message: bytes) -> None:
+        self.must(self.library.dlpi_send(self.handle, to, ctypes.c_size_t(len(to)), message,
+                                         ctypes.c_size_t(len(message)), None))
+
+    def receive(self, within_s: float) -> Optional[Heard]:
+        sender, length = ctypes.create_string_buffer(self.MOST), ctypes.c_size_t(self.MOST)
+        message, size = ctypes.create_string_buffer(1514), ctypes.c_size_t(1514)
+        result = self.library.dlpi_recv(self.handle, sender, ctypes.byref(length), message, ctypes.byref(size),
+                                        max(1, int(within_s * 1000)), None)
+        return (sender.raw[:length.value], message.raw[:size.value]) if result == self.FINE else None
+
+    def close(self) -> None:
+        self.library.dlpi_close(self.handle)
+
+
+def wire(interface: str, kind: int) -> Any:
+    """Raises OSError."""
+    try:
+        library = ctypes.CDLL("libdlpi.so.1")
+    except OSError:
+        if not hasattr(socket, "AF_PACKET"):
+            raise
+        return PacketSocket(interface, kind)
+    return Dlpi(interface, kind, library)
+
+
+def rival(interface: str, address: str, connect: Callable[[str, int], Any] = wire) -> str:
+    """The MAC address of another machine that answers for it, as arp(8) writes one; "" if none does. Raises OSError."""
+    return next(iter(rivals(interface, address, connect, most=1)), "")
+
+
+def rivals(interface: str, address: str, connect: Callable[[str, int], Any] = wire, most: int = 2,
+           source: str = "") -> List[str]:
+    """The MAC addresses of up to `most` of them. Raises OSError.
+
+    `source`: an address of this host there. Who has not got the asked one itself must name it: a question from nobody
+    is a claim, for which a host that is just taking the address gives it up (ip_arp.c, arp_process_packet).
+    """
+    family = socket.AF_INET6 if ":" in address else socket.AF_INET
+    raw = socket.inet_pton(family, address)
+    own = socket.inet_pton(family, source) if source else bytes(len(raw))
+    kind = ARP if len(raw) == 4 else IPV6
+    line = connect(interface, kind)
+    try:
+        if len(line.mac) != 6:
+            return []
+        if kind == ARP:
+            line.send(BROADCAST, struct.pack("!HHBBH6s4s6x4s", 1, 0x0800, 6, 4, REQUEST, line.mac, own, raw))
+        else:
+            line.send(b"\x33\x33\xff" + raw[13:], solicitation(raw, own, line.mac))
+        found: List[str] = []
+        until = time.monotonic() + PATIENCE_S
+        while len(found) < most and (left_s := until - time.monotonic()) > 0:
+            heard = line.receive(left_s)
+            if heard is not None and heard[0] != line.mac and claims(heard[1], raw):
+                mac = ":".join(f"{byte:x}" for byte in heard[0])
+                found += [mac] if mac not in found else []
+        return found
+    finally:
+        line.close()
+
+
+def claims(message: bytes, raw: bytes) -> bool:
+    """Does its sender say that it has the address?"""
+    if len(raw) == 4:
+        return message[14:18] == raw
+    return message[6:7] == bytes([ICMPV6]) and message[40:41] == bytes([ADVERTISEMENT]) and message[48:64] == raw
+
+
+def solicitation(raw: bytes, source: bytes = bytes(16), mac: bytes = b"") -> bytes:
+    """The question of duplicate address detection, or with a source that of who wants to send (RFC 4861, 4.3)."""
+    to = socket.inet_pton(socket.AF_INET6, "ff02::1:ff00:0")[:13] + raw[13:]
+    body = struct.pack("!BBHI16s", SOLICITATION, 0, 0, 0, raw) + (b"\1\1" + mac if any(source) else b"")
+    total = sum(struct.unpack(f"!{20 + len(body) // 2}H",
+                              source + to + struct.pack("!II", len(body), ICMPV6) + body))
+    while total >> 16:
+        total = (total & 0xFFFF) + (total >> 16)
+    return (struct.pack("!IHBB16s16s", 6 << 28, len(body), ICMPV6, 255, source, to)
+            + body[:2] + struct.pack("!H", 0xFFFF - total) + body[4:])
+
+
+def watched(interface: str, address: str, ask: Callable[[str, str], str] = rival, each_s: float = ASK_EACH_S,
+            mark: str = "") -> str:
+    """As `ask` has found out last; it is not asked at each call. "" where it cannot be. `mark` tells asks apart."""
+    path = f"{ASKED}/{mark}{address.replace(':', '.')}"
+    try:
+        age_s = time.time() - os.stat(path).st_mtime
+        with open(path, encoding="ascii") as file:
+            last = file.read()
+    except OSError:
+        age_s, last = each_s, ""
+    if 0 <= age_s < (AFTER_ANSWER_S if last else each_s):
+        return last
+    try:
+        found = ask(interface, address)
+        os.makedirs(ASKED, 0o700, exist_ok=True)
+        with open(path, "w", encoding="ascii") as file:
+            file.write(found)
+    except OSError:
+        return ""
+    return found

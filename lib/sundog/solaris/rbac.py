@@ -1,0 +1,81 @@
+"""Who is at the other end of a local socket, and users' authorisations: getpeerucred(3C), auths(1), usermod(8)."""
+import functools
+import re
+import socket
+import struct
+import sys
+from typing import Any, Dict, List, Optional, Sequence
+
+from sundog.errors import SundogError
+from sundog.solaris.run import CommandFailed, Run
+
+AUTHS, USERMOD, ROLEMOD = "/usr/bin/auths", "/usr/sbin/usermod", "/usr/sbin/rolemod"
+USER_ATTR = "/etc/user_attr"
+WITHIN_S = 15.0
+
+
+def is_user_name(text: str) -> bool:
+    return re.fullmatch(r"[A-Za-z0-9_][A-Za-z0-9_.@-]{0,63}", text) is not None
+
+
+def peer_uid(connection: Any) -> Optional[int]:
+    """The effective uid of who has connected; None if it is not known, or the peer is in another zone."""
+    if sys.platform.startswith("sunos"):
+        return ucred_uid(_libc(), connection.fileno())
+    return int(struct.unpack("iII", connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))[1])
+
+
+@functools.lru_cache(maxsize=None)
+def _libc() -> Any:
+    import ctypes
+    return ctypes.CDLL("libc.so.1")
+
+
+def ucred_uid(libc: Any, descriptor: int) -> Optional[int]:
+    import ctypes
+    credentials = ctypes.c_void_p()
+    if libc.getpeerucred(descriptor, ctypes.byref(credentials)) != 0:
+        return None
+    uid, zone = libc.ucred_geteuid(credentials), libc.ucred_getzoneid(credentials)
+    libc.ucred_free(credentials)
+    # Root of a zone that has the socket mounted is not root here.
+    return uid & 0xFFFFFFFF if uid != -1 and zone == libc.getzoneid() else None
+
+
+def authorisations(run: Run, user: str) -> List[str]:
+    """All that the user holds, also by profiles and name services. Raises SundogError."""
+    # Solaris 11 takes these words for subcommands, and 'auths list' would tell root's own.
+    if not is_user_name(user) or user in ("list", "info", "check", "add", "modify", "remove", "help"):
+        return []
+    done = run([AUTHS, user], timeout_s=WITHIN_S)
+    if done.ok:
+        return done.out.replace(",", " ").split()
+    if re.search("No authorizations|No such user", done.out + done.err):
+        return []
+    raise CommandFailed(done)
+
+
+def own_attributes(user: str, path: str = USER_ATTR) -> Dict[str, str]:
+    """The user's line of user_attr(5). Raises SundogError."""
+    try:
+        with open(path, encoding="utf-8", errors="replace") as file:
+            lines = file.read().replace("\\\n", "").splitlines()
+    except OSError as error:
+        raise SundogError(f"{path}: {error.strerror}") from None
+    for fields in (line.split(":", 4) for line in lines):
+        if len(fields) == 5 and fields[0] == user:
+            return {key.strip(): value for key, _, value in (pair.partition("=") for pair in fields[4].split(";"))}
+    return {}
+
+
+def assign(run: Run, user: str, names: Sequence[str], remove: bool, path: str = USER_ATTR) -> None:
+    """Add authorisations to the user's own, or remove them. Raises SundogError."""
+    attributes = own_attributes(user, path)
+    had = attributes.get("auths", "").replace(",", " ").split()
+    wanted = [one for one in had if one not in names] if remove else list(dict.fromkeys([*had, *names]))
+    if wanted != had:
+        # The whole list is given: illumos does not know '-A +NAME'.
+        done = run([ROLEMOD if attributes.get("type") == "role" else USERMOD, "-A", ",".join(wanted), user],
+                   timeout_s=WITHIN_S)
+        if not done.ok:
+            raise CommandFailed(done, "a user of a name service gets authorisations there")

@@ -1,0 +1,1 @@
+"""The host's pools, file systems, shares and SCSI target."""

@@ -1,0 +1,66 @@
+"""COMSTAR, the host's SCSI target: logical units, who sees them, and iSCSI targets (stmfadm(8), itadm(8)).
+
+A volume of a pool that is a logical unit keeps the pool from being exported. Texts: stmfadm.c and itadm.c of illumos.
+"""
+import os
+from typing import Dict, List
+
+from sundog.solaris.run import CommandFailed, Done, Run
+
+STMFADM = "/usr/sbin/stmfadm"
+ITADM = "/usr/sbin/itadm"
+VOLUMES = ("/dev/zvol/rdsk/", "/dev/zvol/dsk/")
+LOOK_S = 30.0
+CHANGE_S = 60.0
+
+
+def of(run: Run, pool: str) -> List[str]:
+    """The pool's volumes that are served, each with how to end that; none where the host has no COMSTAR."""
+    if not os.path.exists(STMFADM):
+        return []
+    done = run([STMFADM, "list-lu", "-v"], timeout_s=LOOK_S)
+    return [f"{volume} is served as logical unit {unit}, until stmfadm delete-lu -k {unit}"
+            for volume, unit in _volumes(done).items() if volume.partition("/")[0] == pool]
+
+
+def served(run: Run) -> Dict[str, str]:
+    """Volume -> the GUID of the logical unit that it is. Raises CommandFailed."""
+    done = run([STMFADM, "list-lu", "-v"], timeout_s=LOOK_S)
+    if not done.ok:
+        raise CommandFailed(done, "svcadm enable svc:/system/stmf:default")
+    return _volumes(done)
+
+
+def _volumes(done: Done) -> Dict[str, str]:
+    found, unit = {}, ""
+    for line in done.out.splitlines() if done.ok else ():
+        key, _, value = (part.strip() for part in line.partition(":"))
+        if key == "LU Name":
+            unit = value
+        volume = next((value[len(folder):] for folder in VOLUMES if value.startswith(folder)), "")
+        if key == "Data File" and volume:
+            found[volume] = unit
+    return found
+
+
+def targets(run: Run) -> Dict[str, str]:
+    """Target -> "Online", "Offline" or on the way there. Raises CommandFailed."""
+    done = run([STMFADM, "list-target", "-v"], timeout_s=LOOK_S)
+    if not done.ok:
+        raise CommandFailed(done, "svcadm enable svc:/system/stmf:default")
+    found, target = {}, ""
+    for line in done.out.splitlines():
+        key, _, value = (part.strip() for part in line.partition(":"))
+        if key == "Target":
+            target = value
+        elif key == "Operational Status":
+            found[target] = value
+    return found
+
+
+def change(run: Run, *argv: str, fine: str = "") -> Done:
+    """Carry it out; `fine`: a refusal in these words is none. Raises CommandFailed."""
+    done = run(argv, timeout_s=CHANGE_S)
+    if not done.ok and not (fine and fine in done.said):
+        raise CommandFailed(done)
+    return done

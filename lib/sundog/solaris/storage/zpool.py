@@ -1,0 +1,235 @@
+"""ZFS pools through zpool(8): import, export, state. Reads both the words of OpenZFS and those of older pools."""
+import re
+from typing import Dict, List, NamedTuple, Optional, Tuple
+
+from sundog.errors import ConfigProblem, SundogError
+from sundog.solaris.run import CommandFailed, Done, Run
+
+ZPOOL = "/usr/sbin/zpool"
+LOOK_S = 60.0
+#: A disk's line in the listing of a pool: its name, with or without its folder, and its state.
+_DISK = re.compile(r"(?:/\S*/)?c\d+(?:t[0-9A-Fa-f]+)?d\d+(?:[sp]\d+)?\s+[A-Z]+")
+#: One of a file, and of a disk that is missing, by its number.
+_OTHER = re.compile(r"\t *(?:/\S+|\d+)\s+[A-Z]+")
+_NONE = re.compile("no such pool|no pools available")
+
+#: What the status of such a pool begins with, in its first line (zpool_main.c, show_import).
+_NEWER = ("feature(s) not supported on this system", "read-only mode on this system", "incompatible version")
+
+#: What a pool has besides the disks of its data: it lives without them, and a cache may be one host's own.
+_ASIDE = ("logs", "cache", "spares")
+
+#: Messages of a pool whose I/O waits, or fails, or that another host has taken (illumos.org/msg).
+_SUSPENDED = re.compile(r"ZFS-8000-(?:HC|JQ|MM)\b")
+
+
+class PoolInUse(SundogError):
+    """The pool's label names another host as its last user, or that host is active (zpool(8), ZFS-8000-EY)."""
+
+
+class PoolNotFound(SundogError):
+    """No device of this host has the pool."""
+
+
+class PoolBusy(SundogError):
+    """A file system of the pool is in use."""
+
+
+class PoolSuspended(SundogError):
+    """The pool's I/O has stopped; only a reset ends that."""
+
+
+class PoolForeign(ConfigProblem):
+    """What this host has by the pool's name is another pool."""
+
+
+class Pool(NamedTuple):
+    """A pool that is imported here. `health`: ONLINE, DEGRADED, FAULTED, UNAVAIL, SUSPENDED, …"""
+    health: str
+    guid: str
+
+
+class Importable(NamedTuple):
+    """A pool that could be imported, as `zpool import` lists it. `disks`: those with names as Solaris gives them."""
+    state: str
+    status: str
+    disks: Tuple[str, ...] = ()
+    name: str = ""
+    guid: str = ""
+    others: Tuple[str, ...] = ()        # what else it is made of: files, and the numbers of missing disks
+    spares: Tuple[str, ...] = ()
+
+    @property
+    def elsewhere(self) -> bool:
+        """Another host has it imported, as multihost=on can tell: then it is UNAVAIL, however good its disks are."""
+        return "currently imported by another system" in self.status
+
+    @property
+    def newer(self) -> bool:
+        """`zpool upgrade` on a later release gave it features, or a version, that this host has not."""
+        return any(words in self.status for words in _NEWER)
+
+
+def pools(run: Run) -> Dict[str, Pool]:
+    """Name -> pool, of all that are imported here. Raises CommandFailed."""
+    done = run([ZPOOL, "list", "-H", "-o", "name,health,guid"], timeout_s=LOOK_S)
+    if not done.ok and not _NONE.search(done.said):
+        raise CommandFailed(done)
+    rows = ((line.split("\t") + [""])[:3] for line in done.out.splitlines() if "\t" in line)
+    return {name: Pool(health, guid) for name, health, guid in rows}
+
+
+def health(run: Run, pool: str) -> Optional[str]:
+    """None if it is not imported here. Raises CommandFailed."""
+    found = pools(run).get(pool)
+    return found.health if found else None
+
+
+def suspended(run: Run) -> Tuple[str, ...]:
+    """The pools whose I/O has stopped, whatever `zpool list` says: illumos tells there only what the disks are.
+
+    -x: it opens no disk of a pool that is well (zpool_main.c, status_callback). Raises CommandFailed.
+    """
+    done = run([ZPOOL, "status", "-x"], timeout_s=LOOK_S)
+    if not done.ok and not _NONE.search(done.said):
+        raise CommandFailed(done)
+    blocks = re.split(r"^ *pool: ", done.out, flags=re.MULTILINE)[1:]
+    return tuple(block.partition("\n")[0].strip() for block in blocks if _SUSPENDED.search(block))
+
+
+def condition(run: Run, pool: str) -> Optional[str]:
+    """As `health`; SUSPENDED also where only `zpool status` tells that."""
+    found = health(run, pool)
+    return "SUSPENDED" if found is not None and pool in suspended(run) else found
+
+
+def import_pool(run: Run, pool: str, *, force: bool, timeout_s: float, guid: str = "", folder: str = "") -> bool:
+    """Import without recording the pool in the host's cache file, so that a reboot does not import it again.
+
+    `force` passes -f: only with proof that the previous owner cannot write any more (Permit.force).
+    `guid`: this one, whatever others of its name there are. `folder`: only its devices are searched (-d).
+    False: it is imported, and something of it is not mounted or shared. That it is imported already is no error.
+    Raises PoolInUse, PoolNotFound, PoolForeign, CommandFailed.
+    """
+    options = ["-o", "cachefile=none", *(["-d", folder] if folder else []), *(["-f"] if force else [])]
+    # With its name, so that it is called so here whatever somebody has called it meanwhile.
+    done = run([ZPOOL, "import", *options, *([guid] if guid else []), pool], timeout_s=timeout_s)
+    if done.ok or "already created/imported" in done.said:
+        return True
+    incomplete = "cannot mount" in done.said or "cannot share" in done.said
+    if incomplete or "already exists" in done.said:
+        here = pools(run).get(pool)
+        if here is not None and guid in ("", here.guid):
+            return not incomplete
+    raise refusal(pool, done, force)
+
+
+def encrypts(run: Run, pool: str) -> bool:
+    """Is anything in it encrypted? Of an older ZFS, and of Solaris, whose ZFS has keys of another kind, never."""
+    done = run([ZPOOL, "get", "-H", "-o", "value", "feature@encryption", pool], timeout_s=LOOK_S)
+    return done.ok and done.out.strip() == "active"
+
+
+def uncache_pool(run: Run, pool: str) -> None:
+    """Take an imported pool out of the host's cache file, so that a reboot does not import it. Raises CommandFailed."""
+    done = run([ZPOOL, "set", "cachefile=none", pool], timeout_s=LOOK_S)
+    if not done.ok:
+        raise CommandFailed(done)
+
+
+def refusal(pool: str, done: Done, force: bool) -> SundogError:
+    said = next((line.strip() for line in done.said.splitlines() if "cannot import" in line), done.last_line)
+    if "is imported on" in done.said or "currently imported" in done.said:
+        return PoolInUse(f"pool {pool} is imported on another host now",
+                         f"export it there: zpool export {pool}", said)
+    if "in use from other system" in done.said or "in use from another system" in done.said:
+        tried = "was refused even by force" if force else "was last used by another host, which did not export it"
+        return PoolInUse(f"pool {pool} {tried}", "take it through the cluster, which forces it only when that host is "
+                         "known to be off: sundog group online; or export it on that host", said)
+    if "more than one matching pool" in done.said:
+        return PoolForeign(f"there are several pools {pool}, and which is the group's is not known yet",
+                           "zpool import lists them; give the others another name: zpool import ID NEWNAME && zpool "
+                           "export NEWNAME", said)
+    if "already exists" in done.said:
+        return PoolForeign(f"another pool {pool} is imported on this host", f"zpool status {pool}; zpool export {pool}",
+                           said)
+    if _NONE.search(done.said):
+        return PoolNotFound(f"pool {pool} is on no device that this host sees",
+                            "compare 'zpool import' and 'format' here with a host that sees it", said)
+    return CommandFailed(done)
+
+
+def export_pool(run: Run, pool: str, *, timeout_s: float) -> None:
+    """Unmount and let go of the pool. Raises PoolBusy, CommandFailed. One that is not imported is no error."""
+    done = run([ZPOOL, "export", pool], timeout_s=timeout_s)
+    if done.ok or "no such pool" in done.said:
+        return
+    if "active shared spare" in done.said:
+        raise PoolBusy(f"pool {pool} cannot be exported: it uses a spare that another pool has too",
+                       f"zpool status {pool} names it; zpool detach {pool} DISK, or remove it from the other pool",
+                       done.last_line)
+    if "busy" in done.said:
+        raise PoolBusy(f"pool {pool} cannot be exported: a file system of it is in use",
+                       f"'fuser -c MOUNTPOINT' names the processes; 'zfs list -r {pool}' the mount points",
+                       done.last_line)
+    raise CommandFailed(done)
+
+
+def found(run: Run) -> List[Importable]:
+    """The pools that `zpool import` finds, of which several may have one name. Raises CommandFailed."""
+    done = run([ZPOOL, "import"], timeout_s=LOOK_S)
+    if not done.ok and not _NONE.search(done.said):
+        raise CommandFailed(done)
+    return listing(done.out)
+
+
+def importable(run: Run) -> Dict[str, Importable]:
+    """The same by name; of several with one name the first, with the disks of all. Raises CommandFailed."""
+    by_name: Dict[str, Importable] = {}
+    for one in found(run):
+        before = by_name.get(one.name)
+        by_name[one.name] = before._replace(disks=before.disks + one.disks) if before else one
+    return by_name
+
+
+def listing(text: str) -> List[Importable]:
+    """The blocks of `zpool import`, with the keys at whatever column."""
+    pools: List[Importable] = []
+    spares = False
+    for line in text.splitlines():
+        key, colon, value = line.strip().partition(": ")
+        if line.startswith("\t") and not line[1:2].isspace():
+            spares = key == "spares"
+        if key == "pool" and colon:
+            pools.append(Importable("", "", name=value.strip()))
+            continue
+        if not pools:
+            continue
+        one = pools[-1]
+        if colon and key == "id":
+            pools[-1] = one._replace(guid=value.strip())
+        elif colon and key == "state" and not one.state:
+            pools[-1] = one._replace(state=value.strip())
+        elif colon and key == "status" and not one.status:
+            pools[-1] = one._replace(status=value.strip())
+        elif spares and line.startswith("\t  "):
+            # They have no state here, and logs may stand behind them (zpool_main.c, show_import).
+            pools[-1] = one._replace(spares=(*one.spares, key.split()[0].rpartition("/")[2]))
+        elif _DISK.match(key):
+            pools[-1] = one._replace(disks=(*one.disks, key.split()[0].rpartition("/")[2]))
+        elif _OTHER.match(line):
+            pools[-1] = one._replace(others=(*one.others, key.split()[0]))
+    return pools
+
+
+def serving(text: str) -> List[str]:
+    """The disks that hold the data of the one pool that `zpool status` shows, and work."""
+    found: List[str] = []
+    aside = False
+    for line in text.splitlines():
+        words = line.split()
+        if line.startswith("\t") and words and not line[1:2].isspace():
+            aside = words[0] in _ASIDE
+        elif not aside and _DISK.match(line.strip()) and words[1] in ("ONLINE", "DEGRADED"):
+            found.append(words[0].rpartition("/")[2])
+    return found

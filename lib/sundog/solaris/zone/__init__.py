@@ -1,0 +1,1 @@
+"""The host's zones and their brands."""

@@ -1,0 +1,97 @@
+"""Zones through zoneadm(8) and zonecfg(8)."""
+import glob
+import os
+from typing import Dict, NamedTuple, Optional
+
+from sundog.errors import SundogError
+from sundog.solaris.columns import fields
+from sundog.solaris.run import CommandFailed, Run
+
+ZONEADM = "/usr/sbin/zoneadm"
+ZONECFG = "/usr/sbin/zonecfg"
+ATTACH_LOGS = "/var/tmp"
+LOOK_S = 60.0
+
+
+class ZoneFailed(SundogError):
+    """zoneadm refused or failed."""
+
+    @property
+    def busy(self) -> bool:
+        """Somebody uses its files, or another zoneadm works on it (vplat.c, unmount_filesystems; zoneadm.c)."""
+        return any(word in (self.said or "") for word in ("busy", "unable to unmount", "mounted on subdirectories",
+                                                          "operation in progress"))
+
+    @property
+    def ending(self) -> bool:
+        """Somebody else has told it to shut down (zoneadmd.c, zone_graceful_shutdown)."""
+        return "shutdown already in progress" in (self.said or "")
+
+    @property
+    def full(self) -> bool:
+        """Its pool takes no more."""
+        return "out of space" in (self.said or "") or "No space left" in (self.said or "")
+
+
+class Zone(NamedTuple):
+    """A zone as `zoneadm list -cp` shows it. Only fields that Solaris and illumos agree on."""
+    state: str
+    path: str
+    brand: str
+    ip: str = ""                        # shared | excl: with an IP stack of its own
+
+
+def zones(run: Run) -> Dict[str, Zone]:
+    """Name -> zone, the global one left out. Raises CommandFailed."""
+    done = run([ZONEADM, "list", "-cp"], timeout_s=LOOK_S)
+    if not done.ok:
+        raise CommandFailed(done)
+    found = {}
+    for line in done.out.splitlines():
+        row = (fields(line) + [""] * 7)[:7]
+        if row[1] and row[1] != "global":
+            found[row[1]] = Zone(row[2], row[3], row[5], row[6])
+    return found
+
+
+def act(run: Run, zone: str, *command: str, timeout_s: float) -> None:
+    """zoneadm -z ZONE COMMAND…. Raises ZoneFailed."""
+    done = run([ZONEADM, "-z", zone, *command], timeout_s=timeout_s)
+    if done.ok:
+        return
+    how = f"did not end within {done.took_s:.0f} s" if done.timed_out else "failed"
+    raise ZoneFailed(f"zone {zone}: {command[0]} {how}",
+                     f"zoneadm -z {zone} {' '.join(command)}, by hand, tells more", " ".join(done.said.split()) or None)
+
+
+def logged(zone: str) -> Optional[str]:
+    """What the newest attach has written into its log: scripts of illumos tell it there alone (shared/log.ksh)."""
+    logs = [path for path in glob.glob(f"{ATTACH_LOGS}/{zone}.attach_log.*") if os.lstat(path).st_uid == os.geteuid()]
+    if not logs:
+        return None
+    with open(max(logs, key=os.path.getmtime), encoding="utf-8", errors="replace") as file:
+        lines = [line.strip() for line in file if line.strip()]
+    telling = [line for line in lines if any(word in line for word in ("ERROR", "Evaluation", "space", "pkg"))]
+    return " ".join((telling or lines)[-2:]) or None
+
+
+def configure(run: Run, zone: str, file: str) -> None:
+    """Make the zone's configuration from a file of zonecfg subcommands. Raises CommandFailed."""
+    done = run([ZONECFG, "-z", zone, "-f", file], timeout_s=LOOK_S)
+    if not done.ok:
+        raise CommandFailed(done, f"correct the zone's file in the cluster's configuration, then sundog apply: {file}")
+
+
+def forget(run: Run, zone: str) -> None:
+    """Delete the configuration of a zone that is detached. Raises CommandFailed."""
+    done = run([ZONECFG, "-z", zone, "delete", "-F"], timeout_s=LOOK_S)
+    if not done.ok:
+        raise CommandFailed(done)
+
+
+def boots_by_itself(run: Run, zone: str) -> bool:
+    """Is the configured zone's autoboot set? Raises CommandFailed."""
+    done = run([ZONECFG, "-z", zone, "info", "autoboot"], timeout_s=LOOK_S)
+    if not done.ok:
+        raise CommandFailed(done)
+    return done.out.partition(":")[2].strip() == "true"

@@ -1,0 +1,203 @@
+"""Redfish services as they are: old TLS, certificates that a CA issued, no Basic authentication, their own words."""
+import base64
+import http.server
+import json
+import ssl
+import subprocess
+import threading
+import warnings
+from pathlib import Path
+from typing import Any, Callable, Dict, Iterator, List, Optional
+
+import pytest
+
+from sundog.config.model import FenceLevel
+from sundog.fence.parts.device import OFF, ON, FenceFailed, LoginRefused
+from sundog.fence.parts.sequence import switch_off
+from sundog.fence.redfish import Params as Redfish
+from sundog.fence.redfish import RedfishDevice
+
+SYSTEM = "/redfish/v1/Systems/1"
+RESETS = ["On", "ForceOff", "GracefulShutdown"]
+
+
+class Service(http.server.ThreadingHTTPServer):
+    """One system. `basic`: does it take Basic authentication? `sessions`: path -> token. `refuses`: a status and what
+    it says with it, to all who have logged in. `resets`: what its Reset can do, None: it does not say."""
+    daemon_threads = True
+
+    def __init__(self, context: ssl.SSLContext) -> None:
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.context, self.power, self.basic = context, "On", True
+        self.sessions: Dict[str, str] = {}
+        self.refuses: Any = None
+        self.resets: Optional[List[str]] = RESETS
+        self.by_info = False
+        self.done: List[str] = []
+        self.ended = threading.Event()
+
+    def finish_request(self, request: Any, client_address: Any) -> None:
+        with self.context.wrap_socket(request, server_side=True) as secure:
+            super().finish_request(secure, client_address)
+
+    def handle_error(self, request: Any, client_address: Any) -> None:
+        """A client that does not trust it."""
+
+    def system(self) -> Dict[str, Any]:
+        action: Dict[str, Any] = {"target": SYSTEM + "/Reset"}
+        if self.by_info:
+            action["@Redfish.ActionInfo"] = SYSTEM + "/ResetActionInfo"
+        elif self.resets is not None:
+            action["ResetType@Redfish.AllowableValues"] = self.resets
+        return {"PowerState": self.power, "Actions": {"#ComputerSystem.Reset": action}}
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    server: Service
+
+    def do_GET(self) -> None:
+        if self.path == "/redfish/v1/":
+            self.answer(200, {"Links": {"Sessions": {"@odata.id": "/redfish/v1/Sessions"}}})
+        elif self.may():
+            self.answer(200, {"/redfish/v1/Systems": {"Members": [{"@odata.id": SYSTEM}]}, SYSTEM: self.server.system(),
+                              SYSTEM + "/ResetActionInfo": {"Parameters": [
+                                  {"Name": "ResetType", "AllowableValues": self.server.resets}]}}[self.path])
+
+    def do_POST(self) -> None:
+        body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        if self.path == "/redfish/v1/Sessions":
+            if body != {"UserName": "sundog", "Password": "s3cret"}:
+                self.answer(401, {})
+                return
+            self.server.sessions["/redfish/v1/Sessions/7"] = "t0ken"
+            self.answer(201, {}, {"X-Auth-Token": "t0ken", "Location": "https://bmc.example.com/redfish/v1/Sessions/7"})
+        elif self.may():
+            self.server.done.append(body["ResetType"])
+            self.server.power = {"On": "On", "ForceOff": "Off"}[body["ResetType"]]
+            self.answer(204, {})
+
+    def do_DELETE(self) -> None:
+        if self.may():
+            del self.server.sessions[self.path]
+            self.answer(200, {})
+            self.server.ended.set()
+
+    def may(self) -> bool:
+        basic = "Basic " + base64.b64encode(b"sundog:s3cret").decode()
+        if self.headers.get("X-Auth-Token") not in self.server.sessions.values() and not (
+                self.server.basic and self.headers.get("Authorization") == basic):
+            self.answer(401, {})
+            return False
+        if self.server.refuses:
+            self.answer(*self.server.refuses)
+        return not self.server.refuses
+
+    def answer(self, status: int, body: Any, headers: Any = ()) -> None:
+        text = json.dumps(body).encode() if status != 204 else b""
+        self.send_response(status)
+        for name, value in {**dict(headers), "Content-Length": str(len(text))}.items():
+            self.send_header(name, value)
+        self.end_headers()
+        self.wfile.write(text)
+
+    def log_message(self, format: str, *args: Any) -> None:
+        """Not on the terminal."""
+
+
+def openssl(*words: object) -> None:
+    subprocess.run(["openssl", *map(str, words)], check=True, capture_output=True)
+
+
+@pytest.fixture(scope="module")
+def certificates(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A CA; a controller's short, old certificate that it issued, valid for a day in the year 2000; somebody else's."""
+    folder = tmp_path_factory.mktemp("certificates")
+    for name in ("ca", "other"):
+        openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
+                "-subj", f"/CN={name}", "-keyout", folder / f"{name}.key", "-out", folder / f"{name}.pem")
+    openssl("req", "-newkey", "rsa:1024", "-nodes", "-subj", "/CN=bmc", "-keyout", folder / "bmc.key", "-out",
+            folder / "bmc.csr")
+    (folder / "index").touch()
+    (folder / "ca.cnf").write_text(f"[ca]\ndefault_ca=x\n[x]\ndatabase={folder}/index\nnew_certs_dir={folder}\n"
+                                   "rand_serial=yes\ndefault_md=sha1\npolicy=y\n[y]\ncommonName=supplied\n")
+    openssl("ca", "-batch", "-notext", "-config", folder / "ca.cnf", "-cert", folder / "ca.pem",
+            "-keyfile", folder / "ca.key", "-in", folder / "bmc.csr", "-out", folder / "bmc.pem",
+            "-startdate", "20000101000000Z", "-enddate", "20000102000000Z")
+    return folder
+
+
+@pytest.fixture
+def service(certificates: Path) -> Iterator[Service]:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.set_ciphers("ALL:@SECLEVEL=0")
+    context.load_cert_chain(certificates / "bmc.pem", certificates / "bmc.key")
+    made = Service(context)
+    threading.Thread(target=made.serve_forever, args=(0.01,)).start()
+    yield made
+    made.shutdown()
+    made.server_close()
+
+
+@pytest.fixture
+def device(service: Service, tmp_path: Path) -> Callable[..., RedfishDevice]:
+    password = tmp_path / "bmc"
+    password.touch(0o600)
+    password.write_text("s3cret\n")
+
+    def make(certificate: object = "unchecked", secret: str = "s3cret") -> RedfishDevice:
+        password.write_text(secret + "\n")
+        return RedfishDevice(FenceLevel("redfish", Redfish("127.0.0.1", "sundog", str(password), str(certificate),
+                                                           port=service.server_port), 5.0), "n1")
+    return make
+
+
+@pytest.mark.parametrize("trusted", ["bmc.pem", "ca.pem", "unchecked"])
+def test_a_certificate_that_a_ca_issued_is_known_by_itself_or_by_its_ca(device: Any, certificates: Path,
+                                                                        trusted: str) -> None:
+    """Whatever its date: many a controller's has expired, or its clock has stopped."""
+    assert device(trusted if trusted == "unchecked" else certificates / trusted).status(5) == ON
+
+
+def test_another_certificate_is_no_silence(device: Any, certificates: Path) -> None:
+    with pytest.raises(FenceFailed, match="shows another certificate than those in .*other.pem .*openssl s_client"):
+        device(certificates / "other.pem").status(5)
+
+
+@pytest.mark.parametrize("trusted", ["bmc.pem", "unchecked"])
+def test_a_controller_that_knows_tls_1_0_only_is_reached(device: Any, service: Service, certificates: Path,
+                                                         trusted: str) -> None:
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore", DeprecationWarning)
+        service.context.minimum_version = service.context.maximum_version = ssl.TLSVersion.TLSv1
+    assert device(trusted if trusted == "unchecked" else certificates / trusted).status(5) == ON
+
+
+def test_a_session_is_used_where_basic_authentication_is_off_and_is_ended(device: Any, service: Service) -> None:
+    service.basic = False
+    board = device()
+    assert switch_off(board).acted and service.done == ["ForceOff"]
+    assert len(service.sessions) == 1
+    board.close()
+    assert service.ended.wait(5) and not service.sessions
+    with pytest.raises(LoginRefused, match="does not take user sundog"):
+        device(secret="wrong").status(5)
+
+
+def test_a_controller_says_itself_why_it_refuses(device: Any, service: Service) -> None:
+    service.refuses = (403, {"error": {"code": "Base.1.8.GeneralError", "message": "See below",
+                                       "@Message.ExtendedInfo": [
+                                           {"MessageId": "Base.1.8.PasswordChangeRequired",
+                                            "Message": "The password must be changed before access."}]}})
+    with pytest.raises(LoginRefused, match=r"does not let user sundog GET .* \(it said: status 403 The password must "
+                       r"be changed before access\.\)"):
+        device().status(5)
+
+
+@pytest.mark.parametrize("by_info", [False, True])
+@pytest.mark.parametrize(("resets", "doings"), [(RESETS, []), ([*RESETS, "Suspend", "Resume"], ["On", "ForceOff"]),
+                                                (None, ["On", "ForceOff"])])
+def test_a_machine_that_may_be_suspended_is_not_off(device: Any, service: Service, by_info: bool,
+                                                    resets: Optional[List[str]], doings: List[str]) -> None:
+    service.power, service.resets, service.by_info = "Off", resets, by_info
+    assert not switch_off(device()).acted
+    assert service.done == doings and device().status(5) == OFF

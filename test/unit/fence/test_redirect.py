@@ -1,0 +1,90 @@
+"""Redfish services that answer a path without a slash at its end by sending the client to the one with it."""
+import http.client
+import http.server
+import json
+import threading
+from pathlib import Path
+from typing import Any, Iterator, List
+
+import pytest
+
+from sundog.config.model import FenceLevel
+from sundog.fence.parts.device import OFF, FenceFailed
+from sundog.fence.redfish import Params as Redfish
+from sundog.fence.redfish import RedfishDevice
+
+
+class Controller(http.server.ThreadingHTTPServer):
+    """`to`: where it sends who asks without the slash, {} for the path asked for."""
+
+    def __init__(self) -> None:
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.to = "{}/"
+        self.asked: List[str] = []
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    server: Controller
+
+    def do_GET(self) -> None:
+        asked = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
+        self.server.asked.append(f"{self.command} {self.path} {asked}".strip())
+        text = json.dumps({"PowerState": "Off", "Members": [{"@odata.id": "/redfish/v1/Systems/1"}]}).encode()
+        if self.path.endswith("/"):
+            self.send_response(200)
+        else:
+            self.send_response(308)
+            self.send_header("Location", self.server.to.format(self.path))
+        self.send_header("Content-Length", str(len(text)))
+        self.end_headers()
+        self.wfile.write(text)
+
+    do_POST = do_GET
+
+    def log_message(self, format: str, *args: Any) -> None:
+        """Not on the terminal."""
+
+
+@pytest.fixture
+def controller(monkeypatch: pytest.MonkeyPatch) -> Iterator[Controller]:
+    """Without TLS."""
+    monkeypatch.setattr(http.client, "HTTPSConnection", lambda address, port, timeout, context:
+                        http.client.HTTPConnection(address, port, timeout=timeout))
+    made = Controller()
+    threading.Thread(target=made.serve_forever, args=(0.01,)).start()
+    yield made
+    made.shutdown()
+    made.server_close()
+
+
+@pytest.fixture
+def device(controller: Controller, tmp_path: Path) -> RedfishDevice:
+    password = tmp_path / "bmc"
+    password.touch(0o600)
+    password.write_text("s3cret\n")
+    params = Redfish("127.0.0.1", "sundog", str(password), "unchecked", port=controller.server_port)
+    return RedfishDevice(FenceLevel("redfish", params), "n1")
+
+
+@pytest.mark.parametrize("to", ["{}/", "https://127.0.0.1{}/", "//127.0.0.1:443{}/"])
+def test_a_redirect_to_another_path_is_followed(controller: Controller, device: RedfishDevice, to: str) -> None:
+    controller.to = to
+    assert device.status(5) == OFF
+    device.off(5)
+    order, reset = '{"ResetType": "ForceOff"}', "/redfish/v1/Systems/1/Actions/ComputerSystem.Reset"
+    assert controller.asked[-2:] == [f"POST {reset} {order}", f"POST {reset}/ {order}"]
+
+
+@pytest.mark.parametrize("to", ["https://10.9.0.2{}/", "//10.9.0.2{}/", "//[{}"])
+def test_a_redirect_to_another_host_is_not(controller: Controller, device: RedfishDevice, to: str) -> None:
+    controller.to = to
+    with pytest.raises(FenceFailed, match="redfish 127.0.0.1 sends GET /redfish/v1/Systems to another host"):
+        device.status(5)
+    assert len(controller.asked) == 1
+
+
+def test_a_redirect_that_leads_to_another_one_is_a_refusal(controller: Controller, device: RedfishDevice) -> None:
+    controller.to = "{}"
+    with pytest.raises(FenceFailed, match="refused GET /redfish/v1/Systems .it said: status 308"):
+        device.status(5)
+    assert len(controller.asked) == 2

@@ -1,0 +1,188 @@
+"""Power is believed to be off, or on, only when the device reads so."""
+from pathlib import Path
+from typing import Any, List, Optional, Sequence
+
+import pytest
+
+from sundog.config.model import FenceLevel
+from sundog.config.sections.agents import Agent
+from sundog.fence.manual import Params as Manual
+from sundog.fence.parts.device import (
+    OFF,
+    ON,
+    UNKNOWN,
+    Device,
+    FenceFailed,
+    NoAnswer,
+)
+from sundog.fence.parts.sequence import switch_off, switch_on
+from sundog.solaris.run import CommandNotRun, Done
+from unit.fence.test_devices import Tool, agent_with
+
+
+class Board(Device):
+    """A node whose power goes off some readings after it was told to."""
+
+    def __init__(self, states: List[Any], timeout_s: float = 20.0) -> None:
+        super().__init__(FenceLevel("manual", Manual(), timeout_s), "n1")
+        self.states, self.offs, self.now = states, 0, 0.0
+
+    def status(self, patience_s: float) -> str:
+        state = self.states.pop(0) if len(self.states) > 1 else self.states[0]
+        if isinstance(state, Exception):
+            raise state
+        return str(state)
+
+    def off(self, patience_s: float) -> None:
+        self.offs += 1
+
+    def switch_off(self) -> Any:
+        def sleep(for_s: float) -> None:
+            self.now += for_s
+        return switch_off(self, lambda: self.now, sleep)
+
+
+def test_a_node_that_is_off_is_left_alone() -> None:
+    board = Board([OFF])
+    assert not board.switch_off().acted and board.offs == 0
+
+
+def test_a_device_that_said_off_of_a_node_that_was_heard_proves_nothing_by_it() -> None:
+    """An agent reads an outlet that its PDU has not got as "off" (fence_apc_snmp)."""
+    board = Board([OFF])
+    with pytest.raises(FenceFailed, match="says 'off' of n1, as it did when n1 was heard; is it n1's device"):
+        switch_off(board, doubted=True)
+    assert board.offs == 0
+    assert switch_off(Board([ON, OFF]), doubted=True).acted
+
+
+class Machine(Tool):
+    """A virtual machine, by an agent that knows on and off only."""
+
+    def __init__(self, state: str, wakes: bool = True) -> None:
+        super().__init__(0)
+        self.state, self.wakes = state, wakes
+
+    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
+        super().__call__(argv, timeout_s=timeout_s, input=input)
+        action = (input or "").splitlines()[0].partition("=")[2]
+        on = self.state == "running"
+        if action == "status":
+            return Done(tuple(argv), 0 if on else 2, f"Status: {'ON' if on else 'OFF'}\n", "", False, 0.0)
+        if action == "off" and on:                      # else: Success: Already OFF
+            self.state = "off"
+        elif action == "on" and self.wakes:
+            self.state = "running"
+        return Done(tuple(argv), 0, "", "", False, 0.0)
+
+
+@pytest.mark.parametrize("agent", ["fence_vmware_rest", "fence_ovm", "fence_nutanix_ahv", "fence_redfish",
+                                   "fence_cisco_ucs", "fence_amt"])
+@pytest.mark.parametrize("state", ["suspended", "off"])
+def test_a_machine_that_may_be_suspended_is_switched_on_first_and_left_off(
+        state: str, agent: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    machine = Machine(state)
+    off = switch_off(agent_with(tmp_path, monkeypatch, machine, Agent(agent)))
+    assert machine.state == "off" and not off.acted
+    asleep = agent_with(tmp_path, monkeypatch, Machine(state, wakes=False), Agent(agent), 0.1)
+    with pytest.raises(NoAnswer, match="does not read back 'on'"):
+        switch_off(asleep, sleep=lambda _: None)
+
+
+def test_power_off_is_believed_when_it_is_read_back() -> None:
+    board = Board([ON, ON, UNKNOWN, NoAnswer("busy"), ON, OFF])
+    assert board.switch_off().acted and board.offs == 1 and board.now > 0.5
+
+
+def test_an_order_whose_answer_was_lost_may_have_been_carried_out() -> None:
+    board = Board([ON, ON, OFF])
+    board.off = lambda patience_s: (_ for _ in ()).throw(NoAnswer("reset by peer"))      # type: ignore[method-assign]
+    assert board.switch_off().acted
+    with pytest.raises(NoAnswer, match="reset by peer"):
+        board = Board([ON])
+        board.off = lambda patience_s: (_ for _ in ()).throw(NoAnswer("reset by peer"))  # type: ignore[method-assign]
+        board.switch_off()
+
+
+class Cloud(Board):
+    """It needs most of the time for each of its doings."""
+    resumes = True
+
+    def __init__(self) -> None:
+        super().__init__([OFF])
+        self.wanted, self.ready_at = OFF, 0.0
+
+    def status(self, patience_s: float) -> str:
+        return self.wanted if self.now >= self.ready_at else UNKNOWN
+
+    def on(self, patience_s: float) -> None:
+        if self.wanted != ON:
+            self.wanted, self.ready_at = ON, self.now + 15
+
+    def off(self, patience_s: float) -> None:
+        self.wanted, self.ready_at = OFF, self.now + 15
+
+
+def test_a_machine_that_is_switched_on_first_has_the_time_for_both() -> None:
+    cloud = Cloud()
+    assert not cloud.switch_off().acted and cloud.status(1) == OFF and cloud.now > 30
+
+
+def test_a_reading_that_this_host_cannot_make_is_made_again() -> None:
+    board = Board([ON, CommandNotRun("ipmitool cannot be run: Resource temporarily unavailable"), OFF])
+    assert board.switch_off().acted and board.offs == 1
+
+
+@pytest.mark.parametrize("states", [[ON], [UNKNOWN], [ON, ON, UNKNOWN]])
+def test_power_off_that_is_never_read_back_is_not_believed(states: List[Any]) -> None:
+    board = Board(states, 5.0)
+    with pytest.raises(NoAnswer, match="'off' within 5 s"):
+        board.switch_off()
+
+
+def test_a_device_that_cannot_be_read_is_not_asked() -> None:
+    board = Board([NoAnswer("no route")])
+    with pytest.raises(NoAnswer):
+        board.switch_off()
+    assert board.offs == 0
+
+
+class Sulking(Board):
+    """A node that is off, whose board refuses, or takes and forgets, the first orders to switch it on."""
+
+    def __init__(self, answers: List[Any]) -> None:
+        super().__init__([OFF], 5.0)
+        self.answers = answers
+
+    def on(self, patience_s: float) -> None:
+        answer = self.answers.pop(0) if len(self.answers) > 1 else self.answers[0]
+        self.states = [ON if answer == ON else OFF]
+        if isinstance(answer, Exception):
+            raise answer
+
+    def switch_on(self) -> None:
+        def sleep(for_s: float) -> None:
+            self.now += for_s
+        switch_on(self, lambda: self.now, sleep)
+
+
+def test_power_is_asked_for_until_it_is_read_back() -> None:
+    board = Sulking([FenceFailed("not in this state"), "taken", ON])
+    board.switch_on()
+    assert board.states == [ON] and 0 < board.now < 5
+
+
+@pytest.mark.parametrize(("answer", "said"), [(FenceFailed("not in this state"), "not in this state"),
+                                              ("taken", "'on' within 5 s")])
+def test_power_that_does_not_come_within_the_timeout_is_said_with_the_reason(answer: Any, said: str) -> None:
+    board = Sulking([answer])
+    with pytest.raises(FenceFailed, match=said):
+        board.switch_on()
+    assert 5 <= board.now < 7
+
+
+def test_a_refusal_because_it_is_on_already_is_none() -> None:
+    board = Sulking([FenceFailed("it is on")])
+    board.status = lambda patience_s: ON                    # type: ignore[method-assign]
+    board.switch_on()
+    assert board.now == 0

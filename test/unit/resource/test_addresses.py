@@ -1,0 +1,181 @@
+"""floating-ip beyond the plain case: in a zone, on an IPMP group, on a host that takes addresses away."""
+from typing import List
+
+import pytest
+
+from sundog.config.fields import Cidr
+from sundog.kinds import MOVE, Condition, Permit
+from sundog.resource import floating_ip
+from sundog.resource.floating_ip import InZone
+from sundog.resource.parts import netprofile, zoneaddress
+from sundog.solaris.net import neighbours
+from unit.scripted import Script, host
+
+PERMIT = Permit(4, False, "first start")
+NOTHING = (0, "", "")
+OWN = "net1/v4:static:ok:192.168.7.1/24\nnet0/v4:static:ok:10.0.0.1/24\n"
+IP = floating_ip.Params(Cidr("10.0.0.100/24"))
+INSIDE = IP._replace(zone=InZone("web1"))
+LABEL = floating_ip.label("10.0.0.100")
+
+
+def shown(state: str = "ok", interface: str = "net0", name: str = LABEL, address: str = "10.0.0.100") -> str:
+    return f"{interface}/{name}:static:{state}:{address}/24\n"
+
+
+def zone(state: str = "running", ip: str = "shared") -> "tuple[int, str, str]":
+    return (0, f"0:global:running:/::ipkg:shared\n3:web1:{state}:/tank/web1:uuid:ipkg:{ip}\n", "")
+
+
+def changes(script: Script) -> List[str]:
+    return [line for line in script.asked if line.split()[1] not in ("show-addr", "list", "-g", "show-addrprop")]
+
+
+def test_an_address_for_a_zone_is_placed_into_it_before_it_is_up() -> None:
+    here, script = host()
+    script.answers = {"zoneadm list": zone(), "ipadm": NOTHING, "ipadm show-addr": [(0, OWN, ""), (0, shown(), "")]}
+    floating_ip.start(here, INSIDE, PERMIT)
+    assert changes(script) == [f"ipadm create-addr -t -T static -d -a 10.0.0.100/24 net0/{LABEL}",
+                               f"ipadm set-addrprop -t -p zone=web1 net0/{LABEL}", f"ipadm up-addr -t net0/{LABEL}"]
+
+
+def test_an_address_that_its_zone_does_not_take_is_taken_away_again() -> None:
+    here, script = host()
+    script.answers = {"zoneadm list": zone(), "ipadm": NOTHING, "ipadm show-addr": (0, OWN, ""),
+                      "ipadm set-addrprop": (1, "", "ipadm: set-addrprop: zone: Invalid argument provided\n")}
+    with pytest.raises(floating_ip.SundogError, match="Invalid argument"):
+        floating_ip.start(here, INSIDE, PERMIT)
+    assert changes(script)[-1] == f"ipadm delete-addr net0/{LABEL}"
+
+
+@pytest.mark.parametrize("state", ["installed", "configured"])
+def test_a_zone_that_does_not_run_takes_no_address(state: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(zoneaddress, "REBOOT_S", 0.0)
+    here, script = host(zoneadm_list=zone(state))
+    with pytest.raises(zoneaddress.ZoneNotUp, match=f"zone web1 is {state}"):
+        floating_ip.start(here, INSIDE, PERMIT)
+    assert script.asked == ["zoneadm list -cp"]
+
+
+def test_a_zone_that_reboots_itself_gets_its_address_again(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(zoneaddress, "LOOK_EACH_S", 0.0)
+    here, script = host()
+    script.answers = {"zoneadm list": zone("down"), "ipadm": NOTHING, "ipadm show-addr": (0, OWN, "")}
+    assert floating_ip.probe(here, INSIDE).condition is Condition.UNKNOWN
+    script.answers["zoneadm list"] = zone()
+    assert floating_ip.probe(here, INSIDE).condition is Condition.OFFLINE
+    script.answers.update({"zoneadm list": [zone("down"), zone("installed"), zone()],
+                           "ipadm show-addr": [(0, OWN, ""), (0, shown(), "")]})
+    floating_ip.start(here, INSIDE, PERMIT)
+    assert changes(script)[-1] == f"ipadm up-addr -t net0/{LABEL}"
+
+
+def test_an_address_beside_its_zone_is_ill_and_placed_anew() -> None:
+    here, script = host()
+    script.answers = {"zoneadm list": zone(), "ipadm": NOTHING, "ipadm show-addr": (0, OWN + shown(), ""),
+                      "ipadm show-addrprop": (0, f"net0/v4:global\nnet0/{LABEL}:global\n", "")}
+    assert floating_ip.probe(here, INSIDE).condition is Condition.FAILED
+    floating_ip.start(here, INSIDE, PERMIT)
+    assert changes(script)[0] == f"ipadm delete-addr net0/{LABEL}"
+    script.answers["ipadm show-addrprop"] = (0, f"net0/{LABEL}:web1\n", "")
+    assert floating_ip.probe(here, INSIDE).condition is Condition.ONLINE
+
+
+def test_the_address_of_a_zone_with_its_own_stack_is_only_looked_at(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(zoneaddress, "LOOK_EACH_S", 0.0)
+    here, script = host()
+    script.answers = {"zoneadm list": zone(ip="excl"), "ipadm show-addr": (0, OWN, ""), "zlogin web1": [
+        (1, "", "zlogin: no\n"), (0, shown("tentative", name="v4"), ""), (0, shown(name="v4"), "")]}
+    floating_ip.start(here, INSIDE, PERMIT)
+    assert floating_ip.probe(here, INSIDE).condition is Condition.ONLINE
+    floating_ip.stop(here, INSIDE)
+    assert not [line for line in script.asked if line.startswith("ipadm") and "show-addr" not in line]
+    script.answers["zlogin web1"] = (0, shown("inaccessible", name="v4"), "")
+    assert floating_ip.probe(here, INSIDE).cure == MOVE
+    monkeypatch.setattr(zoneaddress, "BOOT_S", 0.0)
+    with pytest.raises(zoneaddress.ZoneNotUp, match="stack of its own"):
+        floating_ip.start(here, INSIDE, PERMIT)
+
+
+def test_a_name_that_shows_the_address_of_another_is_not_deleted() -> None:
+    """The zone has rebooted: its own address has the number that the kernel gave to ours (ipmgmt_aobjmap_op)."""
+    here, script = host()
+    stale = shown(address="10.0.0.55")
+    script.answers = {"ipadm": NOTHING, "ipadm show-addr": [(0, OWN + stale, ""), (0, shown(name=LABEL + "x"), "")]}
+    floating_ip.stop(here, IP)
+    script.answers["ipadm show-addr"] = [(0, OWN + stale, ""), (0, shown(name=LABEL + "x"), "")]
+    floating_ip.start(here, IP, PERMIT)
+    assert changes(script) == [f"ipadm create-addr -t -T static -a 10.0.0.100/24 net0/{LABEL}x"]
+    script.answers["ipadm show-addr"] = (0, OWN + stale + shown(name=LABEL + "x"), "")
+    floating_ip.stop(here, IP)
+    assert changes(script)[-1] == f"ipadm delete-addr net0/{LABEL}x"
+
+
+def test_on_a_host_with_ipmp_an_address_is_the_groups_and_no_source() -> None:
+    here, script = host()
+    script.answers = {"ipadm": NOTHING, "ipadm show-addr": [(0, OWN, ""), (0, shown(interface="ipmp0"), "")],
+                      "ipmpstat": (0, "ipmp0:net2 (net0)\n", "")}
+    floating_ip.start(here, IP, PERMIT)
+    assert changes(script) == [f"ipadm create-addr -t -T static -d -a 10.0.0.100/24 ipmp0/{LABEL}",
+                               f"ipadm set-addrprop -t -p deprecated=on ipmp0/{LABEL}",
+                               f"ipadm up-addr -t ipmp0/{LABEL}"]
+
+
+def test_an_ipv6_address_has_its_interface_get_a_link_local_one() -> None:
+    here, script = host()
+    six = floating_ip.Params(Cidr("fd00::100/64"), floating_ip.Interface("net0"))
+    up = f"net0/{floating_ip.label('fd00::100')}:static:ok:fd00\\:\\:100/64\n"
+    refused = (1, "", "ipadm: Could not create address: Can't assign requested address\n")
+    script.answers = {"ipadm": NOTHING, "ipadm show-addr": [(0, OWN, ""), (0, up, "")],
+                      "ipadm create-addr -t -T static": [refused, NOTHING]}
+    floating_ip.start(here, six, PERMIT)
+    assert changes(script)[1] == "ipadm create-addr -t -T addrconf -p stateless=no,stateful=no net0/linklocal"
+
+
+def test_a_last_owner_that_answers_a_moment_longer_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(floating_ip, "ASK_AGAIN_S", 0.0)
+    here, script = host()
+    script.answers = {"ipadm": NOTHING,
+                      "ipadm show-addr": [(0, OWN, ""), (0, shown("duplicate"), ""), (0, shown(), "")],
+                      "ipadm refresh-addr": (1, "", "ipadm: could not refresh address Duplicate address detected\n")}
+    floating_ip.start(here, IP, PERMIT)
+    assert changes(script)[-1] == f"ipadm refresh-addr net0/{LABEL}"
+
+
+def test_a_host_that_takes_addresses_away_is_unfit(monkeypatch: pytest.MonkeyPatch) -> None:
+    here, script = host()
+    script.answers = {"ipadm show-addr": (0, OWN, ""), "ipadm show-if": (0, "net0:ok\n", ""),
+                      "svcs": (0, "online - svc:/network/physical:nwam\n", "")}
+    monkeypatch.setattr(neighbours, "watched", lambda *_: "")
+    assert ["svcadm disable" in one.remedy for one in floating_ip.preflight(here, IP)] == [True]
+    monkeypatch.setattr(netprofile, "NETADM", "/bin/sh")
+    for active, said in (("DefaultFixed", []), ("Automatic", ["network profile Automatic is reactive"])):
+        rows = [f"ncp  {name}  {'online' if name == active else 'disabled'}" for name in ("Automatic", "DefaultFixed")]
+        script.answers["sh list -p ncp"] = (0, "\n".join(["TYPE PROFILE STATE", *rows]), "")
+        assert [problem.what.partition(":")[0] for problem in floating_ip.preflight(here, IP)] == said
+
+
+def test_an_address_that_another_machine_has_beside_its_owner_is_found_by_the_standby(
+        monkeypatch: pytest.MonkeyPatch) -> None:
+    here, script = host()
+    script.answers = {"ipadm show-addr": (0, OWN, ""), "ipadm show-if": (0, "net0:ok\n", "")}
+    answers: List[List[str]] = [["2:8:20:a:b:c"], ["2:8:20:a:b:c", "0:1:2:3:4:5"]]
+    sources: List[str] = []
+
+    def rivals(interface: str, address: str, source: str) -> List[str]:
+        sources.append(source)
+        return answers.pop(0)
+    monkeypatch.setattr(neighbours, "rivals", rivals)
+    monkeypatch.setattr(neighbours, "watched", lambda interface, address, ask, *_: ask(interface, address))
+    assert floating_ip.preflight(here, IP) == []
+    assert "two machines answer for 10.0.0.100, 2:8:20:a:b:c and 0:1:2:3:4:5" in str(floating_ip.preflight(here, IP)[0])
+    assert all(sources)                 # else a host that just takes the address would give it up
+
+
+def test_a_zone_cannot_have_the_first_address_of_an_interface(monkeypatch: pytest.MonkeyPatch) -> None:
+    here, script = host()
+    monkeypatch.setattr(neighbours, "watched", lambda *_: "")
+    script.answers = {"zoneadm list": zone("configured"), "ipadm show-addr": (0, OWN, ""), "ipadm show-if": NOTHING}
+    assert floating_ip.preflight(here, INSIDE) == []
+    bare = INSIDE._replace(interface=floating_ip.Interface("net3"))
+    assert "its first one cannot be a zone's" in str(floating_ip.preflight(here, bare)[0])

@@ -1,0 +1,154 @@
+"""exec: an operator's commands, their failures, and what they leave behind."""
+import os
+import pwd
+import re
+import subprocess
+import time
+from pathlib import Path
+from typing import Any, Sequence
+
+import pytest
+
+from sundog.config.fields import Command
+from sundog.kinds import Condition
+from sundog.resource import exec as exec_
+from sundog.solaris.host import Host
+from sundog.solaris.run import CommandFailed, Done
+from unit.resource.test_types import PERMIT
+from unit.scripted import alive, contract, host
+
+APP = "svc:/system/sundog/resource/exec:web.app"
+
+
+# ---- commands
+
+def test_a_command_runs_and_its_failure_is_told(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
+    mark = tmp_path / "mark"
+    here, _ = host()
+    exec_.start(here, exec_.Params(Command(f"/bin/echo up > {mark}")), PERMIT)
+    assert mark.read_text() == "up\n"
+    p = exec_.Params(Command("/bin/false"), Command("exit 3"), Command("exit 1"))
+    with pytest.raises(exec_.CommandStatus, match="failed with status 3"):
+        exec_.stop(here, p)
+    assert exec_.probe(here, p).condition is Condition.OFFLINE
+
+
+@pytest.mark.parametrize(("command", "condition", "said"), [
+    ("echo serves 3; echo more", Condition.ONLINE, "serves 3"),
+    ("echo refused >&2; exit 2", Condition.OFFLINE, "refused"),
+    ("exit 2", Condition.OFFLINE, "ended with status 2"),
+    ("/nowhere/probe", Condition.UNKNOWN, "cannot be run: .*/nowhere/probe"),
+    ("kill -9 $$", Condition.UNKNOWN, "ended by a signal"),
+    ("echo begun; sleep 100", Condition.UNKNOWN, "did not end within 0 s: begun"),
+    ("yes again", Condition.UNKNOWN, "prints without end: again")])
+def test_a_probe_command_speaks_by_its_status_and_its_first_line(
+        command: str, condition: Condition, said: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
+    patience = exec_.Patience("300ms" if "sleep" in command else "20s")
+    state = exec_.probe(host()[0], exec_.Params(Command("true"), probe=Command(command), timeout=patience))
+    assert state.condition is condition
+    assert re.search(said, state.detail)
+
+
+def test_a_probe_command_runs_as_its_user_and_at_home(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
+    me = pwd.getpwuid(os.getuid())
+    command = Command('echo "$(id -un) $LOGNAME $(pwd)"')
+    state = exec_.probe(host()[0], exec_.Params(Command("true"), probe=command, user=exec_.User(me.pw_name)))
+    assert state.detail == f"{me.pw_name} {me.pw_name} {os.path.realpath(me.pw_dir)}"
+
+
+@pytest.mark.parametrize("ends", ["exit 3", "sleep 20", "kill $$"])
+def test_no_error_repeats_what_a_command_was_given(ends: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It goes to the log of SMF, to syslog, and to every node."""
+    monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
+    command = Command(f"/bin/true --password sesame; {ends}")
+    with pytest.raises(exec_.CommandStatus, match="start command /bin/true ") as failed:
+        exec_.start(host()[0], exec_.Params(command, timeout=exec_.Patience("200ms")), PERMIT)
+    state = exec_.probe(host()[0], exec_.Params(command, probe=command, timeout=exec_.Patience("200ms")))
+    asked = Done((exec_.SHELL, "-c", command), 1, "", "", False, 0.1)
+    assert "sesame" not in f"{failed.value} {state} {CommandFailed(asked)}"
+
+
+def test_a_start_command_that_fails_leaves_nothing_behind(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """svc.startd would leave it running, and run the command once more beside it."""
+    monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
+    pid = tmp_path / "pid"
+    p = exec_.Params(Command(f"sleep 100 & echo $! > {pid}; exit 1"))
+    with pytest.raises(exec_.CommandStatus, match="failed with status 1"):
+        exec_.start(host()[0], p, PERMIT)
+    ends(int(pid.read_text()))
+
+
+def contracts(tmp_path: Path, *, also: int) -> Any:
+    """Answers ctstat as in a start method: with this process, ctstat itself, and whose pids are in tmp_path."""
+    def run(argv: Sequence[str], **named: Any) -> Done:
+        others = alive(*(int(file.read_text()) for file in tmp_path.glob("pid*")))
+        return Done(tuple(argv), 0, contract(71, APP, os.getpid(), also, *others), "", False, 0.0)
+    return run
+
+
+def ends(pid: int) -> None:
+    while alive(pid):
+        time.sleep(0.005)                               # a signal takes a moment to arrive
+
+
+def test_nor_does_it_leave_what_has_made_a_session_for_itself(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A server that its control program starts, and then gives up waiting for."""
+    monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
+    monkeypatch.setenv("SMF_FMRI", APP)
+    ended = subprocess.Popen(["true"])
+    ended.wait()
+    pid = tmp_path / "pid"
+    server = f"setsid sh -c 'echo $$ > {pid}; exec sleep 20' &"
+    p = exec_.Params(Command(f"{server} while ! test -s {pid}; do :; done; exit 1"))
+    with pytest.raises(exec_.CommandStatus, match="failed with status 1;"):
+        exec_.start(Host(contracts(tmp_path, also=ended.pid)), p, PERMIT)
+    ends(int(pid.read_text()))
+
+
+def test_what_may_be_left_of_a_failed_start_is_said(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
+    monkeypatch.setenv("SMF_FMRI", APP)
+    here, _ = host(ctstat=(1, "", "ctstat: could not open /system/contract/process\n"))
+    with pytest.raises(exec_.CommandStatus, match="failed with status 1, and what it began may still run"):
+        exec_.start(here, exec_.Params(Command("exit 1")), PERMIT)
+
+
+@pytest.mark.parametrize(("command", "kind"), [
+    ("/nowhere/stop", exec_.CommandAbsent), ("exit 1", exec_.CommandRefused), ("exit 143", exec_.CommandStatus),
+    ("kill $$", exec_.CommandStatus)])
+def test_a_command_that_says_that_it_failed_is_told_from_one_that_was_ended(
+        command: str, kind: type, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
+    with pytest.raises(exec_.CommandStatus) as failed:
+        exec_.stop(host()[0], exec_.Params(Command("true"), Command(command)))
+    assert failed.type is kind
+
+
+def test_a_command_that_ends_as_its_time_is_over_is_told_as_such(monkeypatch: pytest.MonkeyPatch) -> None:
+    """illumos finds nobody in a group in which all have ended."""
+    def nobody(pid: int, number: int) -> None:
+        os.kill(pid, number)
+        raise ProcessLookupError(3, "No such process")
+    monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
+    monkeypatch.setattr(os, "killpg", nobody)
+    p = exec_.Params(Command("true"), Command("exec sleep 20"), timeout=exec_.Patience("50ms"))
+    with pytest.raises(exec_.CommandStatus, match="did not come back"):
+        exec_.stop(host()[0], p)
+
+
+def test_a_start_command_that_stays_is_ended_in_time(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
+    pid = tmp_path / "pid"
+    p = exec_.Params(Command(f"echo $$ > {pid}; exec sleep 100"), timeout=exec_.Patience("300ms"))
+    with pytest.raises(exec_.CommandStatus, match="end it with '&'"):
+        exec_.start(host()[0], p, PERMIT)
+    with pytest.raises(ProcessLookupError):
+        os.kill(int(pid.read_text()), 0)
+
+
+def test_an_unknown_user_is_found_before_the_start() -> None:
+    p = exec_.Params(Command("/bin/true"), user=exec_.User("no-such-user"))
+    assert "no user no-such-user" in str(exec_.preflight(host()[0], p)[0])

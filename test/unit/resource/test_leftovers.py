@@ -1,0 +1,118 @@
+"""What an interrupted method, a dead command or a dead disk leaves behind is seen, and keeps nothing from going on."""
+import signal
+import subprocess
+from pathlib import Path
+from typing import Any, Dict, Iterator, Optional, Sequence
+
+import pytest
+
+from sundog.config.fields import Cidr, Command, PoolName
+from sundog.config.model import Group, Resource
+from sundog.daemon.groups.host import ThisHost
+from sundog.kinds import Permit
+from sundog.resource import exec as exec_type
+from sundog.resource import floating_ip, zpool
+from sundog.solaris.host import Host
+from sundog.solaris.run import CommandFailed, Done
+from sundog.solaris.storage.zpool import PoolSuspended
+from unit import scripted
+
+PERMIT = Permit(4, False, "first start")
+POOL = zpool.Params(PoolName("tank"))
+APP = "svc:/system/sundog/resource/exec:web.app"
+
+
+@pytest.fixture
+def method(tmp_path: Path) -> "Iterator[subprocess.Popen[bytes]]":
+    """A start method that reads the labels of slow disks, and then has the pool: a file `imported`."""
+    with subprocess.Popen(["/bin/sh", "-c", f"read labels; : > {tmp_path}/imported"], stdin=subprocess.PIPE) as process:
+        yield process
+        process.kill()
+
+
+def test_a_pool_counts_as_stopped_only_when_no_start_method_can_import_it_yet(
+        method: "subprocess.Popen[bytes]", tmp_path: Path) -> None:
+    """svc.startd has restarted and forgotten the method, so the instance is disabled at once."""
+    def run(argv: Sequence[str], **_: Any) -> Done:
+        if argv[0].endswith("ctstat"):
+            text = scripted.contract(71, "svc:/system/sundog/resource/zpool:web.data", *scripted.alive(method.pid))
+            return Done(tuple(argv), 0, text, "", False, 0.0)
+        assert argv[1] == "list" and not (tmp_path / "imported").exists()
+        return Done(tuple(argv), 1, "", "cannot open 'tank': no such pool\n", False, 0.0)
+
+    host = ThisHost()
+    host.host = Host(run)
+    host.stop_directly(Group("web", ("n1",), (Resource("data", "zpool", (), POOL),)), "data")
+    assert scripted.alive(method.pid) == []
+
+
+@pytest.mark.parametrize("left", [False, True])
+def test_a_stop_command_may_fail_only_where_its_server_has_died(left: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    """As pg_ctl does. SMF runs it after a crash, and three failures would cost the whole host."""
+    monkeypatch.setattr(exec_type, "SHELL", "/bin/sh")
+    monkeypatch.setenv("SMF_FMRI", APP)
+    params = exec_type.Params(start=Command("/bin/true"), stop=Command("/bin/sh -c 'exit 1'"))
+    with subprocess.Popen(["sleep", "100"]) as server:
+        here, _ = scripted.host(ctstat=(0, scripted.contract(71, APP, *[server.pid] * left), ""))
+        if left:
+            with pytest.raises(exec_type.CommandRefused):
+                exec_type.stop(here, params)
+        else:
+            exec_type.stop(here, params)
+        assert scripted.alive(server.pid)
+        server.kill()
+
+
+def test_a_server_that_a_signal_has_stopped_goes_on_when_it_is_disabled() -> None:
+    """Else SMF's SIGTERM waits with it until the stop method's time is over."""
+    with subprocess.Popen(["sleep", "100"]) as server:
+        server.send_signal(signal.SIGSTOP)
+        host = ThisHost()
+        host.host, _ = scripted.host(ctstat=(0, scripted.contract(71, APP, server.pid), ""), svcadm=(0, "", ""))
+        host.disable((APP,), False)
+        server.terminate()
+        assert server.wait(5) == -signal.SIGTERM
+
+
+@pytest.mark.parametrize("code", ["HC", "JQ"])
+def test_a_pool_that_only_zpool_status_calls_suspended_is_not_exported(code: str) -> None:
+    """illumos lists the state of the devices; an export would hang, and every other zpool command behind it."""
+    status = f"  pool: tank\n state: UNAVAIL\n   see: http://illumos.org/msg/ZFS-8000-{code}\n"
+    here, script = scripted.host(zpool_list=(0, "tank\tONLINE\n", ""), zpool_status=(0, status, ""))
+    with pytest.raises(PoolSuspended):
+        zpool.stop(here, POOL)
+    assert zpool.probe(here, POOL).condition.value != "online"
+    assert not any("export" in line for line in script.asked)
+
+
+class Ipadm:
+    """What ipmgmtd has noted beside what the kernel has; the first create-addr is killed between the two."""
+
+    def __init__(self) -> None:
+        self.objects: Dict[str, Optional[str]] = {"net0/v4": "10.0.0.1/24"}
+        self.dies = True
+
+    def __call__(self, argv: Sequence[str], **_: Any) -> Done:
+        verb, name, out, err = argv[1], argv[-1], "", ""
+        if argv[0].endswith("ipmpstat"):
+            return Done(tuple(argv), 1, "", "no IPMP", False, 0.0)
+        if verb == "show-addr":
+            out = "".join(f"{one}:static:ok:{cidr}\n" for one, cidr in self.objects.items()
+                          if cidr and name in ("addrobj,type,state,addr", one))
+        elif verb == "delete-addr":
+            del self.objects[name]
+        elif name in self.objects:
+            err = "ipadm: Could not create address: Address object already exists\n"
+        else:
+            self.objects[name] = None if self.dies else argv[argv.index("-a") + 1]
+            killed, self.dies = self.dies, False
+            return Done(tuple(argv), -9 if killed else 0, "", "", killed, 30.0)
+        return Done(tuple(argv), 1 if err else 0, out, err, False, 0.0)
+
+
+def test_an_address_starts_again_after_ipadm_was_killed() -> None:
+    host, address = Host(Ipadm()), floating_ip.Params(Cidr("10.0.0.100/24"))
+    with pytest.raises(CommandFailed):
+        floating_ip.start(host, address, PERMIT)
+    floating_ip.start(host, address, PERMIT)
+    assert floating_ip.probe(host, address).condition.value == "online"

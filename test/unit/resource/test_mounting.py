@@ -1,0 +1,252 @@
+"""filesystem, nas and dataset on hosts that answer from a script: mounted once, unmounted or said by whom not."""
+import os
+import sys
+from pathlib import Path
+from typing import Any, Dict
+
+import pytest
+
+from sundog.config.fields import BadValue, Size
+from sundog.errors import ConfigProblem
+from sundog.kinds import MOVE, Condition, Permit
+from sundog.resource import dataset, filesystem, nas
+from sundog.resource.parts import mounting
+from sundog.resource.parts.mounting import FileSystemBusy, Mountpoint, PlaceTaken
+from sundog.solaris.host import Host
+from sundog.solaris.run import CommandFailed
+from unit.scripted import Script, host
+
+PERMIT = Permit(4, False, "first start")
+NOTHING = (0, "", "")
+DISK = "/dev/dsk/c0t1d0s0"
+PYTHON = os.path.basename(sys.executable)
+BUSY = (1, "", "umount: /u busy\n")
+DF = (0, "Filesystem 1024-blocks Used Available Capacity Mounted on\nx 100 {0} 9 {0}% /u\n", "")
+
+
+def table(*rows: str) -> Any:
+    """As mount -p has it, of "SOURCE PLACE KIND"."""
+    return (0, "".join("{} - {} {} - no rw\n".format(*row.split()) for row in rows), "")
+
+
+@pytest.fixture(autouse=True)
+def no_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(mounting, "BUSY_PAUSES_S", (0.0, 0.0))
+
+
+@pytest.fixture
+def place(tmp_path: Path) -> Mountpoint:
+    return Mountpoint(os.path.realpath(tmp_path / "u"))
+
+
+def ufs(place: str, **more: Any) -> filesystem.Params:
+    return filesystem.Params(filesystem.Device(DISK), Mountpoint(place), **more)
+
+
+def test_a_file_system_is_mounted_once_and_its_folder_made(place: Mountpoint) -> None:
+    here, script = host(mount=NOTHING, fsck=NOTHING)
+    filesystem.start(here, ufs(place, options=mounting.MountOptions("noatime")), PERMIT)
+    assert script.asked[-2:] == ["fsck -F ufs -m /dev/rdsk/c0t1d0s0", f"mount -F ufs -o noatime {DISK} {place}"]
+    assert os.path.isdir(place)
+    here, script = host(mount=table(f"{DISK} {place} ufs"))
+    filesystem.start(here, ufs(place), PERMIT)
+    assert script.asked == ["mount -p"]
+
+
+@pytest.mark.parametrize(("repair", "how"), [(None, "-o p"), ("safe", "-o p"), ("all", "-y")])
+def test_what_its_last_host_left_unclean_is_checked_first(place: Mountpoint, repair: Any, how: str) -> None:
+    answers: Dict[str, Any] = {"fsck -F ufs -m": (32, "", "needs checking"), f"fsck -F ufs {how}": NOTHING,
+                               "mount": NOTHING}
+    script = Script(answers)
+    filesystem.start(Host(script), ufs(place, repair=repair), PERMIT)
+    assert f"fsck -F ufs {how} /dev/rdsk/c0t1d0s0" in script.asked
+    script.answers[f"fsck -F ufs {how}"] = (36, "UNEXPECTED INCONSISTENCY; RUN fsck MANUALLY.\n", "")
+    with pytest.raises(filesystem.NotRepaired, match="is damaged") as refused:
+        filesystem.start(Host(script), ufs(place, repair=repair), PERMIT)
+    assert "MANUALLY" in str(refused.value)
+
+
+def test_a_place_that_another_has_is_refused_and_left_alone(place: Mountpoint) -> None:
+    here, script = host(mount=table(f"/dev/dsk/c9t9d9s0 {place} ufs"))
+    with pytest.raises(PlaceTaken, match="c9t9d9s0 is mounted on"):
+        filesystem.start(here, ufs(place), PERMIT)
+    filesystem.stop(here, ufs(place))
+    assert {line.split()[0] for line in script.asked} == {"mount"}
+
+
+def test_a_link_is_named_by_where_it_leads(tmp_path: Path) -> None:
+    (tmp_path / "link").symlink_to("/nowhere")
+    with pytest.raises(ConfigProblem, match="symbolic link") as refused:
+        filesystem.start(host(mount=NOTHING, fsck=NOTHING)[0], ufs(f"{os.path.realpath(tmp_path)}/link"), PERMIT)
+    assert refused.value.remedy == "write /nowhere"
+
+
+def test_an_unmount_waits_a_moment_and_then_says_who_holds_it() -> None:
+    mounted = table(f"{DISK} /u ufs", "/u/x /y lofs")
+    here, script = host(mount=[mounted, mounted, mounted, NOTHING], umount=[BUSY, NOTHING])
+    filesystem.stop(here, ufs("/u"))
+    assert script.asked.count("umount /u") == 2
+    here, script = host(mount=mounted, umount=BUSY, fuser=(0, " 312", "/u:      co(ann)\n"), ps=(0, "312 -sh\n", ""))
+    with pytest.raises(FileSystemBusy) as refused:
+        filesystem.stop(here, ufs("/u"))
+    assert refused.value.what.endswith("(process 312 (sh) of ann sits in /u, /u/x is mounted on /y (lofs))")
+    here, _ = host(mount=mounted, umount=(1, "", "umount: /u: I/O error\n"))
+    with pytest.raises(CommandFailed):
+        filesystem.stop(here, ufs("/u"))
+
+
+def test_a_disk_is_let_go_wherever_this_host_has_it() -> None:
+    elsewhere = table(f"{DISK} /mnt ufs")
+    here, script = host(mount=[elsewhere, elsewhere, NOTHING], umount=NOTHING)
+    filesystem.stop(here, ufs("/u"))
+    assert "umount /mnt" in script.asked
+    here, _ = host(mount=elsewhere)
+    assert filesystem.came_up(here, ufs("/u"))
+    assert "is mounted on /mnt here" in str(filesystem.preflight(here, ufs("/u")))
+    here, _ = host(mount=table(f"{DISK} /u ufs", "/x /u lofs"))
+    with pytest.raises(FileSystemBusy, match="mounted over it on /u"):
+        filesystem.stop(here, ufs("/u"))
+
+
+@pytest.mark.parametrize(("mount", "df", "condition", "said", "warning"), [
+    (NOTHING, NOTHING, Condition.OFFLINE, "is not mounted", ""),
+    (table("x /u ufs"), NOTHING, Condition.FAILED, "x is mounted on /u", ""),
+    (table(f"{DISK} /u ufs"), (0, DF[1].format(50), ""), Condition.ONLINE, "mounted", ""),
+    (table(f"{DISK} /u ufs"), (0, DF[1].format(97), ""), Condition.ONLINE, "mounted", "more than 94 % full"),
+    (table(f"{DISK} /u ufs"), (-9, "", ""), Condition.UNKNOWN, "does not answer", ""),
+    (table(f"{DISK} /u ufs"), (1, "", "df: cannot statvfs /u: I/O error"), Condition.FAILED, "I/O error", "")])
+def test_a_look_reads_the_table_and_asks_only_the_one_it_is_about(mount: Any, df: Any, condition: Condition, said: str,
+                                                                  warning: str) -> None:
+    here, script = host(mount=mount, df=df, dd=NOTHING)
+    state = filesystem.probe(here, ufs("/u"))
+    assert state.condition is condition and said in state.detail and warning in state.warning
+    assert bool(warning) is bool(state.warning)
+    assert {line.split()[0] for line in script.asked} <= {"mount", "df", "dd"}
+
+
+def test_a_disk_that_is_gone_is_seen_though_ufs_answers_from_memory() -> None:
+    for dd, first, second in ((NOTHING, Condition.ONLINE, Condition.UNKNOWN),
+                              ((-9, "", ""), Condition.UNKNOWN, Condition.FAILED),
+                              ((1, "", "dd: I/O error"), Condition.FAILED, Condition.FAILED)):
+        here, script = host(mount=table(f"{DISK} /u ufs"), df=(0, DF[1].format(50), ""), dd=dd)
+        assert filesystem.probe(here, ufs("/u")).condition is first
+        state = filesystem.second_look(here, ufs("/u"))
+        assert (state.condition, state.cure == MOVE) == (second, second is Condition.FAILED)
+    assert script.asked[-1] == "dd if=/dev/rdsk/c0t1d0s0 of=/dev/null bs=8k count=1"
+
+
+def test_a_standby_says_what_keeps_it_from_the_disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    vfstab = tmp_path / "vfstab"
+    monkeypatch.setattr(filesystem, "VFSTAB", str(vfstab))
+    vfstab.write_text(f"#device\n{DISK} /dev/rdsk/c0t1d0s0 /u ufs 2 yes -\n/proc - /proc proc - no -\n")
+    here, _ = host(mount=table(f"{DISK} /u ufs"))
+    said = " ".join(map(str, filesystem.preflight(here, ufs("/u"))))
+    assert "its group does not run here" in said and "mount /dev/dsk/c0t1d0s0 at boot" in said and "has no disk" in said
+    assert filesystem.came_up(here, ufs("/u")) and not filesystem.came_up(host(mount=NOTHING)[0], ufs("/u"))
+    p = ufs("/u")._replace(device=filesystem.Device("/dev/null"))
+    assert filesystem.preflight(host(mount=NOTHING, fstyp=(0, "ufs\n", ""))[0], p) == []
+    assert "no ufs file system" in str(filesystem.preflight(
+        host(mount=NOTHING, fstyp=(1, "", "unknown_fstyp (no matches)\n"))[0], p))
+
+
+def test_what_the_cluster_has_mounted_below_goes_first_and_holds_nothing_up() -> None:
+    rows = "".join(f"svc:/system/sundog/resource/{name}/:properties/sundog/mountpoint astring {place}\n"
+                   for name, place in (("filesystem:g.u", "/u"), ("nas:g.far", "/u/far")))
+    here, _ = host(mount=table(f"{DISK} /u ufs", "filer:/x /u/far nfs", "filer:/y /u/other nfs"), fuser=NOTHING,
+                   svcprop=(0, rows, ""))
+    assert filesystem.holders(here, ufs("/u")) == ["filer:/y is mounted on /u/other (nfs)"]
+
+
+# ---- nas
+
+def far(place: str = "/far") -> nas.Params:
+    return nas.Params(nas.Export("filer:/export/db"), Mountpoint(place))
+
+
+def test_an_nfs_mount_is_made_and_its_server_named_when_it_fails(place: Mountpoint) -> None:
+    here, script = host(mount=NOTHING)
+    nas.start(here, far(place), PERMIT)
+    assert script.asked[-1] == f"mount -F nfs filer:/export/db {place}"
+    script.answers["mount -F"] = (33, "", "nfs mount: filer: Unknown host\n")
+    with pytest.raises(CommandFailed) as refused:
+        nas.start(here, far(place), PERMIT)
+    assert "showmount -e filer" in refused.value.remedy
+
+
+def test_the_mount_of_a_silent_server_is_taken_away_by_force() -> None:
+    script = Script({"mount": table("filer:/export/db /far nfs"), "umount": (-9, "", ""), "umount -f": NOTHING})
+    nas.stop(Host(script), far())
+    assert script.asked[-2:] == ["umount /far", "umount -f /far"]
+
+
+def test_a_host_that_does_not_reach_the_server_lets_another_one_try() -> None:
+    for answer, condition in ((NOTHING, Condition.UNKNOWN), ((1, "", "refused"), Condition.FAILED)):
+        here = Host(Script({PYTHON: answer, "mount": NOTHING}))
+        assert nas.second_look(here, far()).condition is condition
+        assert len(nas.preflight(here, far())) == (condition is Condition.FAILED)
+    assert nas.second_look(here, far()).cure == MOVE
+
+
+@pytest.mark.parametrize(("text", "server"), [("filer:/x", "filer"), ("[fd00::5]:/x/y", "fd00::5"), ("/x", ""),
+                                              (":/x", ""), ("filer:x", ""), ("filer:/a b", "")])
+def test_an_export_names_server_and_path(text: str, server: str) -> None:
+    if server:
+        assert nas.Export.parse(text).server == server
+    else:
+        with pytest.raises(BadValue):
+            nas.Export.parse(text)
+
+
+# ---- dataset
+
+ORDERS = dataset.Params(dataset.DatasetName("tank/orders"))
+
+
+def rows(*lines: str) -> Any:
+    return (0, "".join("\t".join(line.split()) + "\n" for line in lines), "")
+
+
+def test_a_dataset_gets_what_is_configured_and_is_mounted_with_what_is_below(place: Mountpoint) -> None:
+    before = rows(f"tank/orders no noauto off {place}", f"tank/orders/a yes on off {place}/a")
+    after = rows(f"tank/orders yes noauto off {place}", f"tank/orders/a no on off {place}/a")
+    here, script = host(zfs_get=rows("canmount on", "mountpoint /old", "quota 0"), zfs_list=[before, after],
+                        zfs=NOTHING, mount=NOTHING)
+    os.makedirs(f"{place}/a")
+    dataset.start(here, ORDERS._replace(mountpoint=place, quota=Size("2G")), PERMIT)
+    assert [line for line in script.asked if line.split()[1] in ("set", "mount", "unmount")] == [
+        "zfs set canmount=noauto tank/orders", f"zfs set mountpoint={place} tank/orders",
+        f"zfs set quota={2 << 30} tank/orders", "zfs unmount tank/orders/a", "zfs mount tank/orders",
+        "zfs mount tank/orders/a"]
+    assert not os.path.exists(f"{place}/a")
+    here, script = host(zfs_get=rows("canmount noauto", f"mountpoint {place}", "quota 0"),
+                        zfs_list=rows(f"tank/orders yes noauto off {place}"))
+    dataset.start(here, ORDERS, PERMIT)
+    assert len(script.asked) == 2
+
+
+def test_a_dataset_that_is_not_there_is_not_made() -> None:
+    absent = (1, "", "cannot open 'tank/orders': dataset does not exist\n")
+    with pytest.raises(dataset.DatasetMissing, match="no file system tank/orders") as refused:
+        dataset.start(host(zfs_get=absent)[0], ORDERS, PERMIT)
+    assert "zfs create tank/orders" in refused.value.remedy
+    with pytest.raises(ConfigProblem, match="no place"):
+        dataset.start(host(zfs_get=rows("canmount on", "mountpoint legacy"))[0], ORDERS, PERMIT)
+
+
+def test_a_dataset_goes_with_what_is_below_and_says_who_holds_it() -> None:
+    mounted = table("tank/orders /o zfs", "tank/orders/a /o/a zfs", "tank/ordersx /x zfs")
+    here, script = host(mount=mounted, zfs_unmount=NOTHING)
+    dataset.stop(here, ORDERS)
+    assert script.asked[1:] == ["zfs unmount tank/orders/a", "zfs unmount tank/orders"]
+    here, script = host(mount=mounted, zfs_unmount=(1, "", "cannot unmount '/o/a': Device busy\n"),
+                        fuser=(0, " 7", "/o/a:      c(ann)\n"), ps=(0, "7 sh\n", ""))
+    with pytest.raises(FileSystemBusy, match="process 7"):
+        dataset.stop(here, ORDERS)
+
+
+def test_a_dataset_is_online_where_it_should_be() -> None:
+    here, _ = host(mount=table("tank/orders /o zfs"), df=(0, DF[1].format(10), ""))
+    assert dataset.probe(here, ORDERS).condition is Condition.ONLINE
+    assert dataset.probe(here, ORDERS._replace(mountpoint=Mountpoint("/p"))).condition is Condition.FAILED
+    assert dataset.probe(host(mount=NOTHING)[0], ORDERS).condition is Condition.OFFLINE
+    assert "is mounted on /o here" in str(dataset.preflight(here, ORDERS._replace(mountpoint=Mountpoint("/o"))))

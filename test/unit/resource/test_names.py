@@ -1,0 +1,155 @@
+"""vnic and hostname: by what clients reach a group, besides its address."""
+import os
+import socket
+import struct
+import threading
+from pathlib import Path
+from typing import Any, Iterator, List, Tuple
+
+import pytest
+
+from sundog.config.fields import AbsPath, Address, BadValue, Duration
+from sundog.errors import ConfigProblem
+from sundog.kinds import MOVE, Condition, Permit
+from sundog.resource import hostname, vnic
+from sundog.resource.floating_ip import Interface, label
+from unit.scripted import host
+
+PERMIT = Permit(4, False, "first start")
+NOTHING = (0, "", "")
+NIC = vnic.Params(vnic.VnicName("shop0"), Interface("net0"), vnic.Mac("2:8:20:1:2:3"), vnic.Vlan("12"))
+BARE, MADE = "net0:phys:up:\n", "net0:phys:up:\nshop0:vnic:up:net0\n"
+
+
+def test_a_vnic_is_made_for_a_while_only() -> None:
+    here, script = host(dladm_show_link=(0, BARE, ""), dladm=NOTHING)
+    script.answers["dladm show-link"] = (0, BARE, "")
+    vnic.start(here, NIC, PERMIT)
+    assert script.asked[-1] == "dladm create-vnic -t -l net0 -m 2:8:20:1:2:3 -v 12 shop0"
+    script.answers["dladm show-link"] = (0, MADE, "")
+    script.asked.clear()
+    vnic.start(here, NIC, PERMIT)
+    assert len(script.asked) == 1
+    script.answers["dladm show-link"] = (0, BARE + "shop0:phys:up:\n", "")
+    with pytest.raises(ConfigProblem, match="another link"):
+        vnic.start(here, NIC, PERMIT)
+
+
+def test_a_vnic_goes_with_its_interface_unless_an_address_is_on_it() -> None:
+    here, script = host(dladm=NOTHING, ipadm=NOTHING)
+    script.answers.update({"dladm show-link": (0, MADE, ""), "ipadm show-if": (0, "shop0:down\n", "")})
+    vnic.stop(here, NIC)
+    assert script.asked[-2:] == ["ipadm delete-ip shop0", "dladm delete-vnic -t shop0"]
+    script.answers.update({"ipadm show-addr": (0, "shop0/v4:static:ok:10.0.0.9/24\n", ""),
+                           "dladm delete-vnic": (1, "", "dladm: vnic deletion failed: link busy\n")})
+    with pytest.raises(vnic.VnicInUse, match=r"address 10\.0\.0\.9 is on shop0"):
+        vnic.stop(here, NIC)
+    assert vnic.holders(here, NIC) == ["address 10.0.0.9 is on shop0"]
+    script.answers["ipadm show-addr"] = (0, f"shop0/{label('10.0.0.9')}:static:ok:10.0.0.9/24\n", "")
+    assert vnic.holders(here, NIC) == []
+    script.answers["dladm show-link"] = (0, BARE, "")
+    vnic.stop(here, NIC)
+
+
+@pytest.mark.parametrize(("links", "condition", "problem"), [
+    (BARE, Condition.OFFLINE, ""), (MADE, Condition.ONLINE, "its group does not run here"),
+    (MADE.replace("up", "down"), Condition.FAILED, "its group does not run here"),
+    (BARE.replace("up", "down"), Condition.OFFLINE, "net0 is down"), ("net7:phys:up:\n", Condition.OFFLINE, "no link")])
+def test_a_vnic_is_as_well_as_its_link(links: str, condition: Condition, problem: str) -> None:
+    here, script = host(dladm=NOTHING)
+    script.answers["dladm show-link"] = (0, links, "")
+    state = vnic.probe(here, NIC)
+    assert state.condition is condition and (state.cure == MOVE) is (condition is Condition.FAILED)
+    said = " ".join(map(str, vnic.preflight(here, NIC)))
+    assert problem in said and bool(problem) is bool(said)
+
+
+def test_two_ways_to_write_a_mac_address_are_one() -> None:
+    assert vnic.Mac.parse("02:08:20:01:02:0A").identity == vnic.Mac.parse("2:8:20:1:2:a").identity
+    for wrong in ("2:8:20:1:2", "1:8:20:1:2:3", "2:8:20:1:2:g", "2:8:20:1:2:333"):
+        with pytest.raises(BadValue):
+            vnic.Mac.parse(wrong)
+
+
+# ---- DNS
+
+SHOP = hostname.Params(hostname.DnsName("shop.example.com"), Address("127.0.0.1"), Address("10.0.0.7"))
+
+
+class NameServer:
+    """On this machine, for one name; `code` 2 is a failure."""
+
+    def __init__(self) -> None:
+        self.addresses: List[str] = []
+        self.code = 0
+        self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        self.socket.bind(("127.0.0.1", 0))
+        threading.Thread(target=self.serve, daemon=True).start()
+
+    def serve(self) -> None:
+        while True:
+            packet, sender = self.socket.recvfrom(512)
+            if not packet:
+                return
+            records = [struct.pack(">HHHIH", 0xC00C, 1, 1, 30, 4) + socket.inet_aton(one) for one in self.addresses]
+            # An alias comes before what it leads to.
+            records.insert(0, struct.pack(">HHHIH", 0xC00C, 5, 1, 30, 3) + b"\1a\0")
+            self.socket.sendto(packet[:2] + struct.pack(">5H", 0x8400 | self.code, 1, len(records), 0, 0) + packet[12:]
+                               + b"".join(records), sender)
+
+
+@pytest.fixture
+def names(monkeypatch: pytest.MonkeyPatch) -> Iterator[NameServer]:
+    server = NameServer()
+    monkeypatch.setattr(hostname, "PORT", server.socket.getsockname()[1])
+    monkeypatch.setattr(hostname, "NSUPDATE", ("/nowhere/nsupdate", "/bin/true"))
+    yield server
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as end:
+        end.sendto(b"", server.socket.getsockname())
+
+
+def test_a_name_is_what_its_own_server_says(names: NameServer) -> None:
+    here, _ = host()
+    for addresses, code, condition in (([], 3, Condition.OFFLINE), (["10.0.0.7"], 0, Condition.ONLINE),
+                                       (["10.0.0.9", "10.0.0.7"], 0, Condition.OFFLINE), ([], 2, Condition.UNKNOWN)):
+        names.addresses, names.code = addresses, code
+        assert hostname.probe(here, SHOP).condition is condition
+    names.addresses, names.code = ["127.0.0.1"], 0
+    assert hostname.probe(here, SHOP._replace(address=None)).condition is Condition.ONLINE
+
+
+def test_a_server_that_is_silent_says_nothing(names: NameServer, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(hostname, "ANSWER_S", 0.01)
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as deaf:
+        deaf.bind(("127.0.0.1", 0))
+        monkeypatch.setattr(hostname, "PORT", deaf.getsockname()[1])
+        assert hostname.probe(host()[0], SHOP).condition is Condition.UNKNOWN
+
+
+def test_a_name_is_changed_in_one_step_and_its_key_is_no_argument(names: NameServer) -> None:
+    said: List[Tuple[Any, Any]] = []
+    here, script = host(true=NOTHING)
+    here.run = lambda argv, *, timeout_s, input: said.append((argv, input)) or script(argv, timeout_s=timeout_s)
+    hostname.start(here, SHOP._replace(key_file=AbsPath("/etc/dns.key"), ttl=Duration("1m")), PERMIT)
+    assert said == [(["/bin/true", "-t", "15", "-k", "/etc/dns.key"],
+                     "server 127.0.0.1\nupdate delete shop.example.com. A\n"
+                     "update add shop.example.com. 60 A 10.0.0.7\nsend\n")]
+    script.answers["true"] = (2, "", "update failed: REFUSED\n")
+    with pytest.raises(hostname.NameNotChanged) as refused:
+        hostname.start(here, SHOP, PERMIT)
+    assert refused.value.said == "update failed: REFUSED"
+    hostname.stop(here, SHOP)
+
+
+def test_a_host_that_could_not_change_the_name_is_unfit(names: NameServer, tmp_path: Path,
+                                                        monkeypatch: pytest.MonkeyPatch) -> None:
+    key = tmp_path / "key"
+    p = SHOP._replace(key_file=AbsPath(str(key)))
+    assert "does not travel" in str(hostname.preflight(host()[0], p))
+    key.write_text("secret")
+    os.chmod(key, 0o644)
+    assert "chmod 600" in str(hostname.preflight(host()[0], p))
+    os.chmod(key, 0o600)
+    assert hostname.preflight(host()[0], p) == []
+    monkeypatch.setattr(hostname, "NSUPDATE", ())
+    assert "no nsupdate" in str(hostname.preflight(host()[0], p))

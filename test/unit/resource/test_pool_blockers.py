@@ -1,0 +1,62 @@
+"""What keeps a pool from being exported for good: volumes that are served, a spare that two pools have."""
+import re
+
+import pytest
+
+from sundog.config.fields import PoolName
+from sundog.resource import zpool
+from sundog.solaris.storage import units
+from sundog.solaris.storage.zpool import PoolBusy, listing
+from unit.scripted import host
+
+POOL = zpool.Params(PoolName("tank"))
+#: As zpool_main.c, show_import, prints them.
+LISTED = """   pool: {}
+     id: {}
+  state: ONLINE
+ action: The pool can be imported using its name or numeric identifier.
+ config:
+
+\t{}        ONLINE
+\t  c0t1d0    ONLINE
+\tspares
+\t  c0t9d0
+"""
+
+
+def test_a_pool_that_shares_a_spare_with_another_is_unfit() -> None:
+    text = LISTED.format("tank", 1, "tank") + LISTED.format("db", 2, "db")
+    assert [(one.disks, one.spares) for one in listing(text)] == [(("c0t1d0",), ("c0t9d0",))] * 2
+    assert "disk c0t9d0 is a spare of pool tank and of pool db" in str(zpool.unseen(POOL, listing(text), "")[0])
+    assert zpool.unseen(POOL, listing(text)[:1], "") == []
+    behind = listing(text + "\tlogs\t\n\t  c0t3d0    ONLINE\n")[1]
+    assert (behind.disks, behind.spares) == (("c0t1d0", "c0t3d0"), ("c0t9d0",))
+
+
+@pytest.mark.parametrize("status", [
+    "status: The pool uses the following feature(s) not supported on this system:\n\tcom.delphix:log_spacemap (Log)\n",
+    "status: The pool can only be accessed in read-only mode on this system. It\n\tcannot be accessed in read-write\n",
+    " status: The pool is formatted using an incompatible version.\n"])
+def test_a_pool_that_was_upgraded_on_a_later_release_makes_older_hosts_unfit(status: str) -> None:
+    text = LISTED.format("tank", 1, "tank").replace("  state: ONLINE\n", f"  state: UNAVAIL\n{status}")
+    assert "upgraded, and the ZFS of this host is too old" in str(zpool.unseen(POOL, listing(text), "")[0])
+
+
+def test_a_volume_that_is_served_is_named_with_what_ends_that(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(units, "STMFADM", "/bin/sh")
+    said = "".join(f"LU Name: 600144F0{number}\n    Operational Status: Online\n"
+                   f"    Alias             : /dev/zvol/rdsk/{volume}\n    Data File         : /dev/zvol/rdsk/{volume}\n"
+                   for number, volume in enumerate(("tank/a", "tanker/b")))
+    here, script = host()
+    script.answers = {"sh list-lu -v": (0, said, "")}
+    assert units.of(here.run, "tank") == ["tank/a is served as logical unit 600144F00, until stmfadm delete-lu -k "
+                                          "600144F00"]
+
+
+def test_an_export_has_as_long_as_the_stop_and_says_what_a_spare_does() -> None:
+    said = ("cannot export 'tank': one or more vdevs are in use\nuse '-f' to override the following errors:\n"
+            "'tank' has an active shared spare which could be used by other pools once 'tank' is exported.\n")
+    here, script = host(zpool_export=(1, "", said))
+    with pytest.raises(PoolBusy, match=re.escape("uses a spare that another pool has too")):
+        zpool.zpool.export_pool(here.run, "tank", timeout_s=1)
+    assert zpool.STOP_S > 500

@@ -1,0 +1,236 @@
+"""A pool is known by its GUID, found on its own disks first, and never mistaken for another of its name."""
+import os
+import time
+from pathlib import Path
+from typing import List, Sequence
+
+import pytest
+
+from sundog.config.fields import PoolName
+from sundog.kinds import Permit
+from sundog.resource import zpool
+from sundog.resource.parts import mounts
+from sundog.solaris.run import CommandFailed, Done
+from sundog.solaris.storage import pooldisks
+from sundog.solaris.storage import shares as sharetab
+from sundog.solaris.storage import zpool as command
+from unit.scripted import Script, host
+
+POOL = zpool.Params(PoolName("tank"))
+OURS, OLD = "7696109849094162648", "7252983165586887687"
+KNOWN = {"pool tank": OURS}
+PERMIT = Permit(4, False, "first start", KNOWN)
+AWAY = (0, "no pools available\n", "")
+NOTHING = (0, "", "")
+HOSTID = (0, "0abc\n", "")
+ABSENT = (1, "", f"cannot import '{OURS}': no such pool available\n")
+
+
+def listed(*pools: str) -> "tuple[int, str, str]":
+    """As `zpool import` lists them: GUID and disk of each."""
+    return (0, "\n".join(f"   pool: tank\n     id: {one.split()[0]}\n  state: ONLINE\n config:\n\n"
+                         f"\ttank        ONLINE\n\t  {one.split()[1]}  ONLINE\n" for one in pools), "")
+
+
+@pytest.fixture
+def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.setattr(pooldisks, "FOLDER", str(tmp_path))
+    return tmp_path
+
+
+def imports(script: Script) -> List[str]:
+    return [line.partition("cachefile=none ")[2] for line in script.asked if line.startswith("zpool import")]
+
+
+def test_a_known_pool_is_imported_by_its_guid_and_keeps_its_name() -> None:
+    here, script = host(zpool_list=AWAY, zpool_import=NOTHING)
+    zpool.start(here, POOL, PERMIT)
+    assert imports(script) == [f"{OURS} tank"]
+
+
+def test_its_own_disks_are_searched_first_and_all_others_after_them(folder: Path) -> None:
+    here, script = host(zpool_list=AWAY, zpool_import=listed(f"{OURS} c0t5d0", f"{OLD} c0t6d0"), hostid=HOSTID)
+    assert zpool.preflight(here, POOL, KNOWN) == []
+    assert os.readlink(folder / OURS / "c0t5d0s0") == "/dev/dsk/c0t5d0s0"
+    script.asked.clear()
+    script.answers["zpool import"] = NOTHING
+    zpool.start(here, POOL, PERMIT)
+    assert imports(script) == [f"-d {folder}/{OURS} {OURS} tank"]
+    for refused in (ABSENT, (1, "", "cannot import 'tank': one or more devices is currently unavailable\n")):
+        script.asked.clear()
+        script.answers["zpool import"] = [refused, NOTHING]
+        zpool.start(here, POOL, PERMIT)
+        assert imports(script) == [f"-d {folder}/{OURS} {OURS} tank", f"{OURS} tank"]
+
+
+def test_disks_that_a_host_has_not_seen_right_for_long_are_not_searched_alone(folder: Path) -> None:
+    """Another may have replaced them all since, and one that was left behind has old data."""
+    pooldisks.note(command.Importable("ONLINE", "", ("c0t5d0",), "tank", OURS))
+    assert pooldisks.folder(OURS) == f"{folder}/{OURS}"
+    os.utime(folder / OURS, (0, 0))
+    here, script = host(zpool_list=AWAY, zpool_import=NOTHING)
+    zpool.start(here, POOL, PERMIT)
+    assert imports(script) == [f"{OURS} tank"]
+    pooldisks.note(command.Importable("ONLINE", "", ("c0t5d0",), "tank", OURS))
+    assert pooldisks.folder(OURS)
+    ahead = time.time() + 9000          # by a clock that was wrong
+    os.utime(folder / OURS, (ahead, ahead))
+    assert not pooldisks.folder(OURS)
+
+
+def test_an_import_that_took_all_its_time_is_not_begun_again(folder: Path) -> None:
+    pooldisks.note(command.Importable("ONLINE", "", ("c0t5d0",), "tank", OURS))
+    here, script = host(zpool_list=AWAY, zpool_import=(-9, "", ""))
+    with pytest.raises(CommandFailed):
+        zpool.start(here, POOL, PERMIT)
+    assert len(imports(script)) == 1
+
+
+def test_an_older_pool_of_the_name_is_refused_with_both_guids(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("SMF_FMRI", "svc:/system/sundog/resource/zpool:web.data")
+    here, script = host(zpool_list=AWAY, zpool_import=[ABSENT, listed(f"{OLD} c0t6d0")])
+    with pytest.raises(command.PoolForeign) as refused:
+        zpool.start(here, POOL, PERMIT)
+    assert OLD in refused.value.what and OURS in refused.value.what
+    assert "sundog group accept web" in refused.value.remedy
+    here, _ = host(zpool_list=(0, f"tank\tONLINE\t{OLD}\n", ""))
+    with pytest.raises(command.PoolForeign, match=OLD):
+        zpool.start(here, POOL, PERMIT)
+
+
+def test_a_host_that_sees_only_an_older_pool_is_unfit() -> None:
+    here, script = host(zpool_list=AWAY, zpool_import=listed(f"{OLD} c0t6d0"), hostid=HOSTID)
+    problem = zpool.preflight(here, POOL, KNOWN)[0]
+    assert OLD in problem.what and OURS in problem.what and "sundog group accept GROUP" in problem.remedy
+    assert zpool.preflight(here, POOL) == []
+
+
+def test_of_two_pools_of_the_name_none_is_chosen_until_one_is_known() -> None:
+    here, script = host(zpool_list=AWAY, zpool_import=listed(f"{OURS} c0t5d0", f"{OLD} c0t6d0"), hostid=HOSTID)
+    assert OLD in zpool.preflight(here, POOL)[0].what
+    script.answers["zpool import"] = (1, "", "cannot import 'tank': more than one matching pool\n"
+                                             "import by numeric ID instead\n")
+    with pytest.raises(command.PoolForeign, match="several pools tank"):
+        zpool.start(here, POOL, PERMIT._replace(known={}))
+
+
+def test_zfs_is_had_to_call_the_disks_by_their_own_names_again(folder: Path) -> None:
+    """It looks one up anew where its old name leads nowhere."""
+    pooldisks.note(command.Importable("ONLINE", "", ("c0t5d0",), "tank", OURS))
+    here, script = host(zpool_list=AWAY, zpool_import=NOTHING)
+    zpool.start(here, POOL, PERMIT)
+    hidden: List[bool] = []
+
+    def status(argv: Sequence[str], **_: object) -> Done:
+        hidden.append(not (folder / OURS).exists())
+        return Done(tuple(argv), 0, "  pool: tank\n state: ONLINE\nconfig:\n\n\tNAME     STATE     READ WRITE CKSUM\n"
+                    "\ttank     ONLINE       0     0     0\n\t  c0t7d0  ONLINE       0     0     0\n", "", False, 0.0)
+
+    pooldisks.note_imported(status, "tank", OURS)
+    pooldisks.note_imported(status, "tank", OURS)
+    assert hidden == [True, False]
+    assert os.listdir(folder / OURS) == ["c0t7d0s0"]
+
+
+def test_what_a_pool_is_known_by_is_its_guid_while_it_works() -> None:
+    here, script = host(zpool_list=(0, f"tank\tONLINE\t{OURS}\n", ""), zpool_status=NOTHING, zfs_list=NOTHING)
+    assert zpool.known(here, POOL) == KNOWN
+    script.answers["zpool list"] = (0, f"tank\tUNAVAIL\t{OURS}\n", "")
+    assert zpool.known(here, POOL) == {}
+
+
+# ---- where it is mounted
+
+FAILED = (1, "", "cannot mount '/tank': directory is not empty\n")
+HERE = (0, f"tank\tONLINE\t{OURS}\n", "")
+
+
+def mounted(place: Path, upper: str) -> "tuple[int, str, str]":
+    return (0, f"tank\t{upper}\ton\toff\t{place}\ntank/a\tyes\ton\toff\t{place}/a\n", "")
+
+
+def test_empty_folders_that_a_failed_start_made_are_removed_and_all_is_mounted(tmp_path: Path) -> None:
+    (tmp_path / "tank/a/b").mkdir(parents=True)
+    here, script = host(zpool_list=[AWAY, HERE], zpool_import=FAILED, zfs_list=mounted(tmp_path / "tank", "no"),
+                        zfs_mount=NOTHING, zfs_unmount=NOTHING, mount=NOTHING)
+    zpool.start(here, POOL, PERMIT)
+    assert [line for line in script.asked if line.startswith(("zfs mount", "zfs unmount"))] == [
+        "zfs unmount tank/a", "zfs mount tank", "zfs mount tank/a"]
+    assert list((tmp_path / "tank").iterdir()) == []
+
+
+def test_what_omnios_says_of_a_zone_at_a_boot_without_its_pool_is_no_obstacle(tmp_path: Path) -> None:
+    place = tmp_path / "tank"
+    (place / "web1/log").mkdir(parents=True)
+    (place / "web1/log/zone.log").write_text("ERROR: No zonepath dataset\n")
+    here, _ = host(zpool_list=[AWAY, HERE], zpool_import=FAILED, zfs_list=mounted(place, "no"), zfs_mount=NOTHING,
+                   zfs_unmount=NOTHING, mount=NOTHING)
+    mounts.refuse_taken(here.run, "tank", str(place))
+    zpool.start(here, POOL, PERMIT)
+    assert list(place.iterdir()) == []
+
+
+def test_what_is_in_the_place_of_a_pool_is_named_and_left_alone(tmp_path: Path) -> None:
+    place = tmp_path / "tank"
+    (place / "old").mkdir(parents=True)
+    (place / "old/notes.txt").write_text("x")
+    here, script = host(zpool_list=[AWAY, HERE], zpool_import=FAILED, zfs_list=mounted(place, "no"), mount=NOTHING)
+    with pytest.raises(mounts.PlaceTaken, match=f"{place}, .* is not empty on this host: it has old/notes.txt"):
+        zpool.start(here, POOL, PERMIT)
+    assert (place / "old/notes.txt").exists() and not any("unmount" in line for line in script.asked)
+
+
+def test_a_pool_that_was_faster_is_mounted_again_below_the_one_that_it_belongs_in(tmp_path: Path) -> None:
+    (tmp_path / "tank/b").mkdir(parents=True)
+    resource = "svc:/system/sundog/resource/zpool:web"
+    here, script = host(zpool_list=[AWAY, HERE], zpool_import=FAILED, zfs_mount=NOTHING, zfs_unmount=NOTHING,
+                        zfs_list=(0, f"tank\tno\ton\toff\t{tmp_path}/tank\n", ""),
+                        mount=(0, f"rpool - / zfs - no rw\nother - {tmp_path}/tank/b zfs - no rw\n", ""),
+                        svcprop=(0, f"{resource}.a/:properties/sundog/pool astring tank\n"
+                                    f"{resource}.b/:properties/sundog/pool astring other\n", ""))
+    zpool.start(here, POOL, PERMIT)
+    assert [line for line in script.asked if line.startswith(("zfs mount", "zfs unmount"))] == [
+        "zfs unmount other", "zfs mount tank", "zfs mount other"]
+    script.answers.update({"zpool list": [AWAY, HERE], "svcprop": NOTHING})
+    with pytest.raises(mounts.PlaceTaken, match="has .*/tank/b of pool other in it"):
+        zpool.start(here, POOL, PERMIT)
+
+
+def test_a_standby_is_unfit_while_something_is_where_the_pool_is_mounted(tmp_path: Path, folder: Path) -> None:
+    place = tmp_path / "shop"
+    here, script = host(zpool_list=HERE, zpool_status=NOTHING, zfs_list=mounted(place, "yes"))
+    zpool.known(here, POOL)
+    assert pooldisks.mounts(OURS) == [str(place)]
+    script.answers.update({"zpool list": AWAY, "zpool import": listed(f"{OURS} c0t5d0"), "hostid": HOSTID,
+                           "mount": NOTHING})
+    assert zpool.preflight(here, POOL, KNOWN) == []
+    place.mkdir()
+    (place / "x").write_text("")
+    assert "it has x" in zpool.preflight(here, POOL, KNOWN)[0].what
+
+
+# ---- where it is shared
+
+def shares(*rows: str) -> "tuple[int, str, str]":
+    return (0, "".join(f"tank/{name}\t{mounted}\toff\t/tank/{name}\t{nfs}\t{smb}\n"
+                       for name, mounted, nfs, smb in map(str.split, rows)), "")
+
+
+def test_what_a_failed_export_has_unshared_is_shared_when_the_pool_goes_on(tmp_path: Path,
+                                                                           monkeypatch: pytest.MonkeyPatch) -> None:
+    """It unshares all before it finds one in use (libzfs_mount.c, zpool_disable_datasets)."""
+    (tmp_path / "sharetab").write_text("/tank/a\ttank_a\tnfs\tsec=sys,rw\t\n")
+    monkeypatch.setattr(sharetab, "TABLE", str(tmp_path / "sharetab"))
+    here, script = host(zpool_list=HERE, zpool_status=NOTHING, zpool_set=NOTHING, zfs_share=NOTHING, zfs_list=[
+        (0, "tank\tyes\ton\toff\t/tank\n", ""),
+        shares("a yes on off", "b yes rw=@10 off", "c yes off on", "d no on off", "e yes off off")])
+    zpool.start(here, POOL, PERMIT)
+    assert [line for line in script.asked if line.startswith("zfs share")] == ["zfs share tank/b", "zfs share tank/c"]
+
+
+def test_a_share_that_is_wrong_keeps_nobody_from_the_data(capfd: pytest.CaptureFixture[str]) -> None:
+    refused = (1, "", "cannot share 'tank/a': share(1M) failed\n")
+    here, script = host(zpool_list=[AWAY, HERE], zpool_import=refused, zfs_share=refused, zfs_list=[
+        (0, "tank\tyes\ton\toff\t/tank\n", ""), shares("a yes on off")])
+    zpool.start(here, POOL, PERMIT)
+    assert "not all of it shared: cannot share 'tank/a'" in capfd.readouterr().err

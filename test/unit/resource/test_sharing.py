@@ -1,0 +1,257 @@
+"""nfs-share, smb-share and iscsi-target: served once, with clients that go on from another host."""
+import os
+import subprocess
+from pathlib import Path
+from typing import Any, Dict, List, Sequence
+
+import pytest
+
+from sundog.config.fields import BadValue
+from sundog.config.load import examine
+from sundog.errors import ConfigProblem
+from sundog.kinds import Condition, Permit
+from sundog.resource import iscsi_target, nfs_share, parameters, smb_share
+from sundog.resource.parts.sharing import SharedFolder
+from sundog.solaris.host import Host
+from sundog.solaris.run import CommandFailed, Done
+from sundog.solaris.storage import shares
+from unit.scripted import Script, host
+
+PERMIT = Permit(4, False, "first start")
+NOTHING = (0, "", "")
+NFS, SMB = nfs_share.SERVER, smb_share.SERVER
+
+
+class Server:
+    """A host with sharetab(5), whose NFS and SMB services follow svcadm, and a real shell."""
+
+    def __init__(self, table: Path, online: Sequence[str] = ()) -> None:
+        self.table, self.online = table, set(online)
+        self.asked: List[str] = []
+
+    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Any = None) -> Done:
+        name, words = os.path.basename(argv[0]), list(argv[1:])
+        if name == "sh":
+            done = subprocess.run(["/bin/sh", *words], capture_output=True, text=True, check=False)
+            return Done(tuple(argv), done.returncode, done.stdout, done.stderr, False, 0.0)
+        if name not in ("svcs", "svcprop", "ctstat"):
+            self.asked.append(" ".join([name, *words]))
+        rows = self.table.read_text().splitlines() if self.table.exists() else []
+        out = ""
+        if name == "share":
+            options = words[words.index("-o") + 1] if "-o" in words else "rw"
+            place, *called = [word for word in words[2:] if word not in ("-o", options)]
+            rows.append("\t".join([place, called[0] if called else "-", words[1], options]))
+        elif name == "unshare":
+            rows = [row for row in rows if words[2] not in row.split("\t")[:2] or row.split("\t")[2] != words[1]]
+        elif name == "svcadm" and words[0] == "disable":
+            self.online -= set(words)
+            rows = [row for row in rows if "\tnfs\t" not in row]
+        elif name == "svcadm":
+            self.online |= set(words[2:])
+        elif name == "svcs":
+            out = "".join(f"{'online' if one in self.online else 'disabled'} - {one}\n" for one in words[3:])
+        self.table.write_text("".join(row + "\n" for row in rows))
+        return Done(tuple(argv), 0, out, "", False, 0.0)
+
+
+@pytest.fixture
+def server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Server:
+    """Its folders are below tmp_path: /var/nfs of this host, and what a pool brings."""
+    monkeypatch.setattr(shares, "TABLE", str(tmp_path / "sharetab"))
+    monkeypatch.setattr(nfs_share, "KNOWN", str(tmp_path / "var/v4_state"))
+    monkeypatch.setattr(nfs_share, "GRACE", str(tmp_path / "var/v4_oldstate"))
+    for name in ("var/v4_state", "var/v4_oldstate", "shop"):
+        (tmp_path / name).mkdir(parents=True)
+    return Server(tmp_path / "sharetab")
+
+
+def test_a_folder_is_shared_once_and_its_server_begun(server: Server, tmp_path: Path) -> None:
+    p = nfs_share.Params(SharedFolder(f"{tmp_path}/shop"))
+    assert nfs_share.probe(Host(server), p).condition is Condition.OFFLINE
+    nfs_share.start(Host(server), p, PERMIT)
+    nfs_share.start(Host(server), p, PERMIT)
+    assert server.asked == [f"share -F nfs {tmp_path}/shop", f"svcadm enable -t {NFS}"]
+    assert nfs_share.probe(Host(server), p).condition is Condition.ONLINE
+    server.online.clear()
+    assert nfs_share.probe(Host(server), p).condition is Condition.OFFLINE
+    nfs_share.stop(Host(server), p)
+    nfs_share.stop(Host(server), p)
+    assert server.asked[2:] == [f"unshare -F nfs {tmp_path}/shop"] and shares.shares() == []
+    with pytest.raises(ConfigProblem, match="no folder"):
+        nfs_share.start(Host(server), nfs_share.Params(SharedFolder("/nowhere")), PERMIT)
+
+
+def test_the_next_server_knows_the_clients_before_it_begins(server: Server, tmp_path: Path) -> None:
+    p = nfs_share.Params(SharedFolder(f"{tmp_path}/shop"))
+    known, grace, kept = (tmp_path / name for name in ("var/v4_state", "var/v4_oldstate", "shop/.nfs-clients"))
+    (known / "10.0.0.7-1").write_text("ann's locks")
+    nfs_share.start(Host(server), p, PERMIT)
+    assert nfs_share.keep(Host(server), p) == ""
+    assert [one.name for one in kept.iterdir()] == ["10.0.0.7-1"] and kept.stat().st_mode & 0o077 == 0
+    (known / "10.0.0.7-1").rename(known / "10.0.0.8-2")
+    (grace / "10.0.0.9-3").write_text("not back yet")
+    assert nfs_share.keep(Host(server), p) == ""
+    written = kept.stat().st_ino
+    nfs_share.stop(Host(server), p)
+    assert sorted(one.name for one in kept.iterdir()) == ["10.0.0.8-2", "10.0.0.9-3"]
+    assert kept.stat().st_ino == written                # nothing is written where nothing has changed
+    (grace / "10.0.0.9-3").unlink()
+    # The other host: its server runs for another group, whose share is for a while only.
+    (known / "10.0.0.8-2").unlink()
+    server.table.write_text("/other\t-\tnfs\tro\n/win\twin\tsmb\t-\n")
+    server.asked.clear()
+    server.online.add(NFS)
+    nfs_share.start(Host(server), p, PERMIT)
+    assert (grace / "10.0.0.8-2").read_text() == "ann's locks"
+    assert server.asked == [f"svcadm disable -t {NFS}", f"svcadm enable -t {NFS}", "share -F nfs -o ro /other",
+                            f"share -F nfs {tmp_path}/shop"]
+    # A second share of the same clients does not begin it anew.
+    clients = nfs_share.ClientsFolder(str(kept))
+    nfs_share.start(Host(server), nfs_share.Params(SharedFolder(f"{tmp_path}/var"), clients=clients), PERMIT)
+    assert server.asked[4:] == [f"share -F nfs {tmp_path}/var"]
+
+
+def test_clients_keep_their_locks_where_the_import_of_the_pool_has_shared_the_folder(server: Server,
+                                                                                     tmp_path: Path) -> None:
+    (tmp_path / "shop/.nfs-clients").mkdir()
+    (tmp_path / "shop/.nfs-clients/10.0.0.7-1").write_text("ann's locks")
+    server.table.write_text(f"{tmp_path}/shop\tshop\tnfs\trw\n")
+    server.online.add(NFS)
+    for _ in range(2):
+        nfs_share.start(Host(server), nfs_share.Params(SharedFolder(f"{tmp_path}/shop")), PERMIT)
+    assert (tmp_path / "var/v4_oldstate/10.0.0.7-1").exists()
+    assert server.asked == [f"svcadm disable -t {NFS}", f"svcadm enable -t {NFS}",
+                            f"share -F nfs -o rw {tmp_path}/shop"]
+
+
+def test_a_folder_with_other_files_is_not_taken_for_the_clients() -> None:
+    assert nfs_share.ClientsFolder.parse("/shop/.nfs-clients") == "/shop/.nfs-clients"
+    with pytest.raises(BadValue, match="last part"):
+        nfs_share.ClientsFolder.parse("/shop")
+
+
+def test_a_share_for_windows_has_a_name(server: Server, tmp_path: Path) -> None:
+    p = smb_share.Params(SharedFolder(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
+    assert smb_share.preflight(Host(server), p) == []
+    smb_share.start(Host(server), p, PERMIT)
+    smb_share.start(Host(server), p, PERMIT)
+    assert smb_share.probe(Host(server), p).condition is Condition.ONLINE
+    smb_share.stop(Host(server), p)
+    smb_share.stop(Host(server), p)
+    assert server.asked == [f"share -F smb {tmp_path}/shop Files", f"svcadm enable -t {SMB}",
+                            f"unshare -F smb {tmp_path}/shop"]
+
+
+@pytest.mark.parametrize("name", ["", "a/b", "-x", "a:b", "x" * 81])
+def test_a_name_that_windows_does_not_take_is_refused(name: str) -> None:
+    with pytest.raises(BadValue):
+        smb_share.ShareName.parse(name)
+
+
+def test_a_host_without_the_server_is_unfit() -> None:
+    absent = (1, "", f"svcs: Pattern '{NFS}' doesn't match any instances\n")
+    p = nfs_share.Params(SharedFolder("/shop"))
+    assert "pkg install" in str(nfs_share.preflight(host(svcs=absent)[0], p))
+    assert "svcs -x" in str(nfs_share.preflight(host(svcs=(0, f"maintenance - {NFS}\n", ""))[0], p))
+
+
+# ---- iSCSI
+
+IQN = "iqn.2026-01.com.example:shop"
+DISKS = (iscsi_target.Volume("tank/a"), iscsi_target.Volume("tank/b"))
+TARGET = iscsi_target.Params(iscsi_target.TargetName(IQN), DISKS)
+ONLINE = (0, "".join(f"online - {one}\n" for one in iscsi_target.SERVICES), "")
+
+
+def units(*rows: str) -> Any:
+    text = "LU Name: {}\n    Operational Status: Online\n    Data File         : /dev/zvol/rdsk/{}\n"
+    return (0, "".join(text.format(*row.split()) for row in rows), "")
+
+
+def target(state: str) -> Any:
+    return (0, f"Target: {IQN}\n    Operational Status: {state}\n    Provider Name     : iscsit\n", "")
+
+
+def comstar(**more: Any) -> Dict[str, Any]:
+    return {"svcs": ONLINE, "stmfadm": NOTHING, "itadm": NOTHING, "svcprop": NOTHING, "ctstat": NOTHING,
+            **{f"stmfadm {name.replace('_', '-')}": answer for name, answer in more.items()}}
+
+
+def changes(script: Script) -> List[str]:
+    return [line.partition(" ")[2] for line in script.asked
+            if line.split()[0] in ("stmfadm", "itadm") and not line.split()[1].startswith("list")]
+
+
+def test_volumes_are_served_by_their_own_guid_to_those_who_may() -> None:
+    script = Script(comstar(list_lu=[units("A1 tank/a"), units("A1 tank/a", "B2 tank/b")],
+                            list_target=[NOTHING, target("Online")], list_view=[(1, "", "unknown error"), NOTHING]))
+    ann = iscsi_target.IscsiName("iqn.2026-01.com.example:ann")
+    iscsi_target.start(Host(script), TARGET._replace(initiators=(ann,)), PERMIT)
+    assert changes(script) == [
+        "import-lu /dev/zvol/rdsk/tank/b", f"create-target -n {IQN}", f"offline-target {IQN}", f"create-tg {IQN}",
+        f"add-tg-member -g {IQN} {IQN}", f"create-hg {ann}", f"add-hg-member -g {ann} {ann}",
+        f"add-view -n 0 -t {IQN} -h {ann} A1", "remove-view -l B2 -a", f"add-view -n 1 -t {IQN} -h {ann} B2",
+        f"online-target {IQN}"]
+
+
+def test_a_target_that_is_served_is_left_alone_and_one_that_is_not_is_withdrawn() -> None:
+    script = Script(comstar(list_lu=units("A1 tank/a", "B2 tank/b", "C3 tank/c"), list_target=target("Online")))
+    here = Host(script)
+    iscsi_target.start(here, TARGET, PERMIT)
+    assert changes(script) == [] and iscsi_target.probe(here, TARGET).condition is Condition.ONLINE
+    assert iscsi_target.known(here, TARGET) == {"volume tank/a": "A1", "volume tank/b": "B2"}
+    iscsi_target.stop(here, TARGET)
+    assert changes(script) == [f"offline-target {IQN}", f"delete-target -f {IQN}", "delete-lu A1", "delete-lu B2"]
+    script = Script({"svcs": (0, f"disabled - {iscsi_target.SERVICES[0]}\n", "")})
+    iscsi_target.stop(Host(script), TARGET)
+
+
+def test_a_volume_of_another_guid_is_not_served_as_the_one_that_initiators_know() -> None:
+    script = Script(comstar(list_lu=units("A1 tank/a", "B2 tank/b"), list_target=target("Offline")))
+    with pytest.raises(iscsi_target.OtherUnit, match="know A9") as refused:
+        iscsi_target.start(Host(script), TARGET, PERMIT._replace(known={"volume tank/a": "A9"}))
+    assert "group accept" in refused.value.remedy and changes(script) == []
+
+
+def test_a_volume_that_never_was_a_unit_says_how_it_becomes_one() -> None:
+    script = Script(comstar(import_lu=(1, "", "stmfadm: meta file error\n")))
+    with pytest.raises(CommandFailed) as refused:
+        iscsi_target.start(Host(script), TARGET, PERMIT)
+    assert "stmfadm create-lu /dev/zvol/rdsk/tank/" in refused.value.remedy
+
+
+def test_a_target_that_a_crash_has_left_goes_and_one_without_a_disk_is_ill() -> None:
+    script = Script(comstar(list_target=target("Online")))
+    assert iscsi_target.probe(Host(script), TARGET).condition is Condition.FAILED
+    assert iscsi_target.came_up(Host(script), TARGET) is False
+    assert changes(script) == [f"delete-target -f {IQN}"]
+    assert iscsi_target.probe(Host(Script(comstar())), TARGET).condition is Condition.OFFLINE
+    assert iscsi_target.preflight(Host(script), TARGET) == []
+    assert len(iscsi_target.preflight(host(svcs=NOTHING)[0], TARGET)) == 2
+
+
+# ---- what the configuration is told
+
+SITE = """
+cluster: shop
+nodes: {{n1: {{addresses: [10.0.0.1]}}, n2: {{addresses: [10.0.0.2]}}}}
+links: {{public: {{type: lan, network: 10.0.0.0/24}}}}
+groups: {{web: {{nodes: [n1, n2], resources: {{{resources}}}}}}}
+"""
+IP = "ip: {{type: floating-ip, address: 10.0.0.9/24{}}}"
+FILES = "files: {type: nfs-share, path: /shop}"
+
+
+@pytest.mark.parametrize(("resources", "said"), [
+    (f"{FILES}, {IP.format('')}", ["web.ip may be up before files"]),
+    (f"{FILES}, {IP.format(', needs: [files]')}", []),
+    (f"{FILES}, app: {{type: exec, start: /opt/x, needs: [files]}}, {IP.format(', needs: [app]')}", []),
+    ("u: {type: filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /u}",
+     ["disk /dev/dsk/c0t1d0s0 of web.u is on nodes without a fence device"]),
+    ("u: {type: nas, source: 'f:/x', mountpoint: /u}, v: {type: nas, source: 'f:/y', mountpoint: /u}",
+     ["mountpoint '/u' of web.v is web.u's already"])])
+def test_the_configuration_is_told_of_orders_and_disks_that_do_harm(resources: str, said: List[str]) -> None:
+    found = examine(SITE.format(resources=resources), name="x", types=parameters(), fetch=lambda _: "").problems
+    told = [str(one) for one in found if "web." in str(one)]
+    assert len(told) == len(said) and all(text in one for text, one in zip(said, told)), told

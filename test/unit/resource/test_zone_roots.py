@@ -1,0 +1,53 @@
+"""Which of a zone's file systems is mounted as its root after a crash, by what zfs list says of them."""
+from typing import Dict, List
+
+import pytest
+
+from sundog.solaris.zone import zoneroot
+from sundog.solaris.zone.zoneroot import RootUnknown
+from unit.scripted import Answer, Script
+
+ABOVE = "shop/web1\t/shop/web1\n"
+TOP = "shop/web1/ROOT\t-\t-\t{last}\n"
+USED = "shop/web1/ROOT/zbe\ton\tbe1\t{last}\nshop/web1/ROOT/zbe/svc\ton\tbe1\t{last}\n"
+CLONED = "shop/web1/ROOT/zbe-1\ton\tbe2\t{last}\n"        # for the next boot environment of the host that was updated
+OLDER = "shop/web1/ROOT/zbe-0\toff\tbe1\t{last}\n"
+
+
+def script(places: str, listed: str, last: str = "-") -> Script:
+    answers: Dict[str, "Answer | List[Answer]"] = {
+        "zfs list -H -o name,mountpoint": (0, places, ""), "zfs list -H -r": (0, listed.format(last=last), ""),
+        "zfs set": (0, "", ""), "mount": (0, "", "")}
+    return Script(answers)
+
+
+def done(asked: Script) -> List[str]:
+    return [line for line in asked.asked if not line.startswith("zfs list")]
+
+
+@pytest.mark.parametrize(("listed", "last"), [(TOP + OLDER + USED, "-"), (TOP + CLONED + USED, "be1")])
+def test_the_root_that_the_zone_last_ran_on_is_mounted(listed: str, last: str) -> None:
+    run = script(ABOVE, listed, last)
+    zoneroot.mount_last(run, "/shop/web1")
+    assert done(run) == ["mount -F zfs shop/web1/ROOT/zbe /shop/web1/root"]
+
+
+def test_a_root_is_not_guessed() -> None:
+    run = script(ABOVE, TOP + CLONED + USED)
+    with pytest.raises(RootUnknown, match="could be any of shop/web1/ROOT/zbe-1, shop/web1/ROOT/zbe; import"):
+        zoneroot.mount_last(run, "/shop/web1")
+    assert done(run) == []
+
+
+def test_a_root_that_is_mounted_is_left_and_after_the_attach_the_only_one_to_boot_from() -> None:
+    run = script(ABOVE + "shop/web1/ROOT/zbe\tlegacy\n", TOP + CLONED + USED)
+    zoneroot.mount_last(run, "/shop/web1")
+    assert done(run) == []
+    zoneroot.keep(run, "/shop/web1")
+    assert done(run) == ["zfs set sundog:parentbe=be1 shop/web1/ROOT",
+                         "zfs set org.opensolaris.libbe:active=off shop/web1/ROOT/zbe-1"]
+
+
+def test_a_zonepath_without_a_file_system_of_its_own_has_no_such_roots() -> None:
+    """Its parent's ROOT may be that of the host."""
+    assert zoneroot.roots(script("rpool\t/rpool\n", "rpool/ROOT/be1\ton\tbe1\t-\n"), "/rpool/web1") == []

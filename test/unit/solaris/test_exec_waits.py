@@ -1,0 +1,78 @@
+"""A program that has to be read from a disk that hangs: exec(2) waits, and nobody else does."""
+import contextlib
+import fcntl
+import os
+import shutil
+import signal
+import socket
+import threading
+import time
+from pathlib import Path
+from typing import Iterator, List
+
+from sundog.failfast import server
+from sundog.solaris.run import Done, run
+
+HANGS_S = 1.5
+
+
+@contextlib.contextmanager
+def hanging(tmp_path: Path) -> Iterator[str]:
+    """/bin/true, under a write lease of another process, for whose end the kernel lets exec wait (fcntl(2))."""
+    program = str(tmp_path / "program")
+    shutil.copy("/bin/true", program)
+    held, hold = os.pipe()
+    pid = os.fork()
+    if pid == 0:
+        signal.signal(signal.SIGIO, signal.SIG_IGN)
+        fcntl.fcntl(os.open(program, os.O_RDWR), fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        os.write(hold, b"x")
+        time.sleep(HANGS_S)
+        os._exit(0)
+    os.read(held, 1)
+    try:
+        yield program
+    finally:
+        os.waitpid(pid, 0)
+        os.close(held)
+        os.close(hold)
+
+
+def test_failfast_keeps_its_deadline_though_ipmitool_cannot_be_read(tmp_path: Path) -> None:
+    keeper = server.Keeper(str(tmp_path / "deadline"))
+    ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM)
+    ours.setblocking(False)
+    ended: List[float] = []
+    with hanging(tmp_path) as ipmitool, ours, theirs:
+        deadline = server.now() + 0.3
+        assert keeper.answer(f"arm 1 {deadline:.6f}".encode()) == b"ok 1"
+        assert keeper.answer(b"watchdog 2 20\0" + b"0\0" + ipmitool.encode()) == b"ok 2"
+        server.serve(ours, keeper, lambda how: ended.append(server.now()), once=True)
+        assert ended[0] < deadline + HANGS_S / 2
+    os.waitpid(keeper.watchdog._pid, 0)
+
+
+def test_a_command_in_a_thread_holds_up_no_other_thread(tmp_path: Path) -> None:
+    done: List[Done] = []
+    with hanging(tmp_path) as program:
+        thread = threading.Thread(target=lambda: done.append(run([program], timeout_s=10)))
+        thread.start()
+        longest_s, before = 0.0, time.monotonic()
+        while thread.is_alive():
+            time.sleep(0.01)
+            now = time.monotonic()
+            longest_s, before = max(longest_s, now - before), now
+    assert done[0].ok and longest_s < HANGS_S / 2
+
+
+def test_a_command_is_started_alike_with_and_without_threads() -> None:
+    """Its input, output, environment, group, signals, and what is said of one that is not there."""
+    shell = ["/bin/sh", "-c", "cat; echo err >&2; env | grep -c .; ps -o pgid= -p $$ | tr -d ' '; echo $$; exit 3"]
+    alone, beside = run(shell, timeout_s=10, input="x\n"), []
+    thread = threading.Thread(target=lambda: beside.append(run(shell, timeout_s=10, input="x\n")))
+    thread.start()
+    thread.join()
+    for done in (alone, *beside):
+        words = done.out.split()
+        assert (done.rc, done.err, words[0]) == (3, "err\n", "x") and words[2] == words[3]
+    assert alone.out.split()[1] == beside[0].out.split()[1]
