@@ -1,0 +1,31 @@
+"""descriptors: has a process too many open files? Counted in /proc: pfiles(1) and plimit(1) would stop it."""
+import os
+from typing import Annotated, NamedTuple, Optional
+
+from sundog.monitor.parts.host import Program, pids, rated
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.verdicts import NotTold
+from sundog.monitor.parts.words import Count
+
+TITLE = "open file descriptors"
+EXAMPLE = "{type: descriptors, name: java, warn: 50000, bad: 65000}"
+EVERY_S, WITHIN_S = 60.0, 20.0
+
+
+class Params(NamedTuple):
+    name: Annotated[Optional[Program], "only processes of this program", "all"] = None
+    warn: Annotated[Count, "a warning when one process has this many"] = Count("50000")
+    bad: Annotated[Optional[Count], "bad when one process has this many", "never"] = None
+
+
+def ask(p: Params, call: Call) -> str:
+    counts = []
+    for pid in pids(call, p.name):
+        try:
+            counts.append((len(os.listdir(f"/proc/{pid}/fd")), pid))
+        except OSError:
+            continue                    # it has ended meanwhile
+    if not counts:
+        raise NotTold(f"no process {p.name or 'at all'} can be examined")
+    most, pid = max(counts)
+    return rated(call, f"process {pid} has {most} open files", most, p.warn, p.bad)

@@ -1,0 +1,66 @@
+"""dns: does a name server know a name? Ask for one of its own: what others know can be away with the internet."""
+import os
+from typing import Annotated, Iterator, NamedTuple, Optional, Tuple
+
+from sundog.config.fields import Address
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.verdicts import NotServed, NotTold
+from sundog.monitor.parts.words import Host, Port
+
+TITLE = "name server (DNS)"
+EXAMPLE = "{type: dns, host: 10.0.0.100, name: www.example.com, expect: 10.0.0.80}"
+_A, _AAAA, _HEAD = 1, 28, 12
+#: Response codes (RFC 1035, 4.1.1) that the question is to blame for.
+_OURS = {1: "it does not understand the question", 3: "it has no such name", 5: "it refuses to answer this host"}
+
+
+class Params(NamedTuple):
+    name: Annotated[Host, "the name to ask for"]
+    host: Annotated[Host, "on which address"] = Host("127.0.0.1")
+    port: Annotated[Port, "where it listens (UDP)"] = Port("53")
+    expect: Annotated[Optional[Address], "an address that the name has to have", "any answer is enough"] = None
+
+
+def ask(p: Params, call: Call) -> str:
+    kind = _AAAA if p.expect is not None and ":" in p.expect else _A
+    mark = os.urandom(2)
+    name = b"".join(bytes((len(part),)) + part for part in p.name.rstrip(".").encode().split(b"."))
+    question = name + b"\0" + kind.to_bytes(2, "big") + b"\0\1"
+    reply = call.datagram(p.host, int(p.port), mark + b"\1\0\0\1" + bytes(6) + question,
+                          lambda said: said[:2] == mark and len(said) >= _HEAD and bool(said[2] & 0x80))
+    code = reply[3] & 0x0F
+    if code in _OURS:
+        raise NotTold(f"{_OURS[code]}: {p.name}", "correct the monitor's name, or the server's data", tells=True)
+    if code:
+        raise NotServed(f"it answers error {code}" + (", server failure" if code == 2 else ""))
+    try:
+        found = list(addresses(reply, _HEAD + len(question)))
+    except IndexError:
+        raise NotTold("its answer breaks off", tells=True) from None
+    if p.expect is not None and p.expect.identity not in found:
+        raise NotServed(f"{p.name} has {', '.join(found[:5]) or 'no address'}, and not {p.expect}")
+    return f"{p.name} has {', '.join(found[:5]) or 'no address'}"
+
+
+def addresses(reply: bytes, at: int) -> Iterator[str]:
+    """Those of the answer's records, which begin `at`."""
+    import ipaddress
+    for _ in range(int.from_bytes(reply[6:8], "big")):
+        at = after_name(reply, at)
+        kind, length = numbers(reply, at)
+        data = reply[at + 10:at + 10 + length]
+        if (kind, len(data)) in ((_A, 4), (_AAAA, 16)):
+            yield str(ipaddress.ip_address(data))
+        at += 10 + length
+
+
+def numbers(reply: bytes, at: int) -> Tuple[int, int]:
+    """A record's type, and how long its data is. Raises IndexError."""
+    reply[at + 9]
+    return int.from_bytes(reply[at:at + 2], "big"), int.from_bytes(reply[at + 8:at + 10], "big")
+
+
+def after_name(reply: bytes, at: int) -> int:
+    while reply[at] and reply[at] < 0xC0:
+        at += 1 + reply[at]
+    return at + (2 if reply[at] else 1)

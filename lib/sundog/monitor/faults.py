@@ -1,0 +1,42 @@
+"""faults: has the fault manager, fmd(8), diagnosed something that nobody has repaired?"""
+import re
+from typing import Annotated, NamedTuple, Optional, Tuple
+
+from sundog.config.fields import Field, Word
+from sundog.monitor.parts.host import output, unreadable
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.verdicts import NotServed
+
+TITLE = "faults that FMA has diagnosed"
+EXAMPLE = "{type: faults, bad: critical, ignore: [SENSOR]}"
+EVERY_S, WITHIN_S, RESTARTS = 60.0, 30.0, 0
+FMADM = "/usr/sbin/fmadm"
+#: After the time, whose form depends on its age: EVENT-ID MSG-ID SEVERITY.
+ROW = re.compile(r"\b[0-9a-f]{8}-[0-9a-f-]{27} +(\S+) +(\w+)")
+#: A service in maintenance is a case too; the type `services` reports these.
+OF_SMF = "SMF-"
+
+
+class Severity(Word):
+    allowed = ("minor", "major", "critical")
+
+
+class Params(NamedTuple):
+    bad: Annotated[Optional[Severity], "bad from this severity on", "each fault is a warning"] = None
+    ignore: Annotated[Optional[Tuple[Field, ...]], "beginnings of message ids to pass over", "none"] = None
+
+
+def ask(p: Params, call: Call) -> str:
+    text = output(call, FMADM, "faulty", "-s", inside=True)
+    rows = ROW.findall(text)
+    if not rows and any(line.strip("- ") and "EVENT-ID" not in line for line in text.splitlines()):
+        raise unreadable("fmadm faulty", text)
+    ignored = (OF_SMF, *(one.upper() for one in p.ignore or ()))
+    faults = {code: severity.lower() for code, severity in rows if not code.startswith(ignored)}
+    if not faults:
+        return "no faults"
+    said = "fmadm faulty lists " + ", ".join(f"{code} ({severity})" for code, severity in faults.items())
+    if p.bad is not None and set(faults.values()) & set(Severity.allowed[Severity.allowed.index(p.bad):]):
+        raise NotServed(said)
+    call.warn(said)
+    return said

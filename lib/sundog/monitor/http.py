@@ -1,0 +1,35 @@
+"""http: is a page served, with the status and the text that it should have? Redirections are not followed."""
+from typing import Annotated, NamedTuple, Optional
+
+from sundog.config.fields import Field
+from sundog.monitor.parts.pages import REFUSALS, get
+from sundog.monitor.parts.talk import MOST_BYTES, Call
+from sundog.monitor.parts.verdicts import NotServed, NotTold
+from sundog.monitor.parts.words import Certificate, Host, Pattern, Secret, Status, Url
+
+TITLE = "web page"
+EXAMPLE = "{type: http, url: 'https://10.0.0.100/shop', name: shop.example.com, expect: Welcome}"
+
+
+class Params(NamedTuple):
+    url: Annotated[Url, "the page; by an address no name server can hide it"]
+    name: Annotated[Optional[Host], "the site's name, where one address has several", "as in `url`"] = None
+    status: Annotated[Optional[Status], "the only good status", "any below 400"] = None
+    expect: Annotated[Optional[Pattern], "a text on the page; `*` is anything", "the status is enough"] = None
+    user: Annotated[Optional[Field], "who logs in (Basic or Digest)", "nobody"] = None
+    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
+    certificate: Annotated[Certificate, "`trusted`: warn of one that clients do not trust"] = Certificate("any")
+
+
+def ask(p: Params, call: Call) -> str:
+    page = get(call, p, p.url, p.name or "", reads=p.expect is not None)
+    status, said = page.status, page.said
+    if status in REFUSALS and p.status is None:
+        raise NotTold(f"it answers {said}", "correct user and password_file, or write which status is good", tells=True)
+    if status != int(p.status or status) or p.status is None and status >= 400:
+        raise NotServed(f"it answers {said}")
+    if p.expect is not None and not p.expect.fits(page.body):
+        if len(page.body) >= MOST_BYTES:
+            raise NotTold(f"'{p.expect}' is not in the first {MOST_BYTES >> 10} KiB of the page", tells=True)
+        raise NotServed(f"it answers {said}, and the page is without '{p.expect}'")
+    return said

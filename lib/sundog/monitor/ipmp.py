@@ -1,0 +1,31 @@
+"""ipmp: has an IPMP group a working interface, and do all of them work?"""
+import re
+from typing import Annotated, NamedTuple
+
+from sundog.monitor.parts.host import SystemName, output
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.verdicts import NotServed, NotTold
+
+TITLE = "IPMP group"
+EXAMPLE = "{type: ipmp, interface: ipmp0}"
+RESTARTS, COMPARED = 0, True
+IPMPSTAT = "/usr/sbin/ipmpstat"
+
+
+class Params(NamedTuple):
+    interface: Annotated[SystemName, "the IPMP interface"]
+
+
+def ask(p: Params, call: Call) -> str:
+    text = output(call, IPMPSTAT, "-g", "-P", "-o", "group,state,interfaces", inside=True)
+    groups = {row[0]: row[1:] for row in (line.split(":") for line in text.splitlines()) if len(row) == 3}
+    if p.interface not in groups:
+        raise NotTold(f"there is no IPMP group {p.interface}", "ipmpstat -g lists them", tells=True)
+    state, members = groups[p.interface]
+    unusable = " ".join(re.findall(r"\[(.*?)\]", members))
+    said = f"IPMP group {p.interface} is {state}" + (f"; unusable: {unusable}" if unusable else "")
+    if state == "failed":
+        raise NotServed(said)
+    if state != "ok":
+        call.warn(said)
+    return said

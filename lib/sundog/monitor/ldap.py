@@ -1,0 +1,81 @@
+"""ldap: does a directory let a user in, and find an entry? (RFC 4511)"""
+from typing import Annotated, List, NamedTuple, Optional, Tuple
+
+from sundog.config.fields import Field, quoted
+from sundog.link.key import password_of
+from sundog.monitor.parts import ber
+from sundog.monitor.parts.talk import Call, Talk
+from sundog.monitor.parts.verdicts import NotServed, NotTold, foreign
+from sundog.monitor.parts.words import Certificate, Direct, Host, Port, Secret
+
+TITLE = "directory (LDAP)"
+EXAMPLE = "{type: ldap, host: 10.0.0.100, entry: 'dc=example,dc=com'}"
+_BIND, _BOUND, _SEARCH, _FOUND, _UNBIND = 0x60, 0x61, 0x63, 0x65, 0x42
+#: Result codes: what may pass; what a login or the configuration is to blame for.
+_BUSY = {3: "no time", 11: "too much", 51: "busy"}
+_OURS = {32: "no such entry", 34: "no name of an entry", 48: "no login without a password",
+         49: "wrong user or password", 50: "no right to read it", 8: "a stronger login is wanted",
+         13: "TLS is wanted", 53: "unwilling",
+         1: "a login is wanted first, perhaps", 7: "no login of this kind",
+         10: "another server has it", 19: "the user is locked, perhaps"}
+
+
+class Params(NamedTuple):
+    host: Annotated[Host, "on which address"] = Host("127.0.0.1")
+    port: Annotated[Optional[Port], "where it listens", "389; 636 with `tls: direct`"] = None
+    tls: Annotated[Optional[Direct], "speak TLS from the beginning", "no TLS"] = None
+    certificate: Annotated[Certificate, "`trusted`: warn of one that clients do not trust"] = Certificate("any")
+    entry: Annotated[Optional[Field], "an entry that has to be there", "what the server says of itself"] = None
+    user: Annotated[Optional[Field], "the name of the entry that logs in", "nobody"] = None
+    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
+
+
+def ask(p: Params, call: Call) -> str:
+    with call.to(p.host, int(p.port or (636 if p.tls else 389))) as talk:
+        if p.tls:
+            talk.encrypt(p.certificate)
+        password = password_of(p.password_file).encode() if p.password_file else b""
+        told(talk, 1, ber.value(_BIND, ber.value(ber.INTEGER, b"\3"), ber.value(ber.TEXT, (p.user or "").encode()),
+                                ber.value(0x80, password)), _BOUND)
+        nothing = ber.value(ber.INTEGER, b"\0")
+        told(talk, 2, ber.value(
+            _SEARCH, ber.value(ber.TEXT, (p.entry or "").encode()), ber.value(ber.ENUMERATED, b"\0"),
+            ber.value(ber.ENUMERATED, b"\0"), nothing, nothing, ber.value(0x01, b"\0"), ber.value(0x87, b"objectClass"),
+            ber.value(ber.SEQUENCE, ber.value(ber.TEXT, b"1.1"))), _FOUND)
+        talk.send(message(3, ber.value(_UNBIND)))
+    return f"it has {quoted(p.entry)}" if p.entry else "it answers"
+
+
+def message(number: int, operation: bytes) -> bytes:
+    return ber.value(ber.SEQUENCE, ber.value(ber.INTEGER, bytes((number,))), operation)
+
+
+def told(talk: Talk, number: int, operation: bytes, answer: int) -> None:
+    """Ask, and wait for the end of the answer. Raises NotServed, NotTold where it is a no."""
+    talk.send(message(number, operation))
+    while True:
+        kind, parts = received(talk)
+        if kind == answer:
+            break
+    code, said = int.from_bytes(parts[0][1], "big"), parts[2][1].decode("utf-8", "replace")
+    if code in _BUSY or code in _OURS:
+        why = (_BUSY.get(code) or _OURS[code]) + (f", {quoted(said)}" if said else "")
+        raise NotTold(f"it refuses: {why}", "correct entry, user and password_file", tells=code in _OURS)
+    if code:
+        raise NotServed(f"it answers error {code}" + (f": {quoted(said)}" if said else ""))
+
+
+def received(talk: Talk) -> Tuple[int, List[Tuple[int, bytes]]]:
+    """The next message: its kind, and what is in it."""
+    start = talk.exactly(2)
+    if start[0] != ber.SEQUENCE:
+        raise foreign(start + talk.rest(), "LDAP")
+    start += talk.exactly(start[1] & 0x7F) if start[1] & 0x80 else b""
+    try:
+        _, (kind, inside), *_rest = ber.parts(talk.exactly(ber.head_of(start)[1]))
+        parts = list(ber.parts(inside))
+        if kind in (_BOUND, _FOUND) and len(parts) < 3:
+            raise ValueError
+    except (IndexError, ValueError):
+        raise foreign(start, "LDAP") from None
+    return kind, parts

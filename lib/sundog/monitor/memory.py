@@ -1,0 +1,25 @@
+"""memory: how much physical memory is in use? What the ZFS cache can give back counts as free."""
+import mmap
+from typing import Annotated, NamedTuple, Optional
+
+from sundog.monitor.parts.host import Percent, kstats, percent, rated
+from sundog.monitor.parts.talk import Call
+
+TITLE = "physical memory"
+EXAMPLE = "{type: memory, warn: 90%}"
+EVERY_S = 60.0
+PAGES, ARC = "unix:0:system_pages", "zfs:0:arcstats"
+
+
+class Params(NamedTuple):
+    warn: Annotated[Percent, "a warning when this much is in use"] = Percent("90%")
+    bad: Annotated[Optional[Percent], "bad when this much is in use", "never"] = None
+
+
+def ask(p: Params, call: Call) -> str:
+    total, free, lotsfree, cache, cache_floor = kstats(
+        call, f"{PAGES}:physmem", f"{PAGES}:freemem", f"{PAGES}:lotsfree", f"{ARC}:size", f"{ARC}:c_min")
+    if free < lotsfree:
+        call.warn("free memory is below lotsfree, so the host is paging: prstat -s rss")
+    used = percent(total - free - max(cache - cache_floor, 0) // mmap.PAGESIZE, total)
+    return rated(call, f"{used} % of {total * mmap.PAGESIZE >> 20} MiB of memory are in use", used, p.warn, p.bad)

@@ -1,0 +1,119 @@
+"""mysql: does the database (MySQL, MariaDB) let a user in, read, and write one row of a table of its own?"""
+from typing import Annotated, Any, Iterator, List, NamedTuple, Optional
+
+from sundog.config.fields import Duration, Field, quoted
+from sundog.errors import SundogError
+from sundog.monitor.parts.sql.direct import Direct
+from sundog.monitor.parts.sql.levels import Cause, Refused, Replica, Rows, ask_database, limit_s
+from sundog.monitor.parts.sql.words import ConnectionKey, Keeping, LagKey, LevelKey, ReplicasKey, TableKey
+from sundog.monitor.parts.talk import Call, Talk
+from sundog.monitor.parts.verdicts import NotTold, foreign
+from sundog.monitor.parts.words import Certificate, Host, Level, Port, Secret
+
+TITLE = "database (MySQL, MariaDB)"
+EXAMPLE = "{type: mysql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"
+NEEDS = ("pymysql",)
+#: Error numbers; any other is for an operator to correct.
+CAUSES = {
+    Cause.FULL: (1040, 1203, 1226),
+    Cause.PASSING: (1041, 1047, 1053, 1205, 1213, 1317, 1927, 1969, 3024),
+    Cause.NO_RIGHT: (1044, 1142, 1227),
+    Cause.READ_ONLY: (1290, 1792, 1836),
+    Cause.NO_TABLE: (1146,),
+    Cause.FAILURE: (1030, 1034, 1035, 1194, 1195, 1815, 2006, 2013)}
+
+
+class Params(NamedTuple):
+    user: Annotated[Field, "who logs in"]
+    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
+    host: Annotated[Host, "on which address"] = Host("127.0.0.1")
+    port: Annotated[Port, "where it listens"] = Port("3306")
+    database: Annotated[Optional[Field], "which database; `write` needs one", "none"] = None
+    level: LevelKey = Level("read")
+    certificate: Annotated[Optional[Certificate], "speak TLS, and accept this one", "no TLS"] = None
+    table: TableKey = None
+    connection: ConnectionKey = Keeping("keep")
+    lag: LagKey = Duration("1m")
+    replicas: ReplicasKey = None
+
+
+def ask(p: Params, call: Call) -> str:
+    return ask_database(MySQL, p, call)
+
+
+class Encrypts:
+    """In place of an SSLContext: the driver says when."""
+
+    def __init__(self, p: Params) -> None:
+        self._certificate = p.certificate or ""
+
+    def wrap_socket(self, talk: Talk, server_hostname: str = "") -> Talk:
+        talk.encrypt(self._certificate)
+        return talk
+
+
+class MySQL(Direct):
+    CREATE = "create table if not exists sundog_monitor (id int primary key, at datetime)"
+    _columns: List[str]                                         # of the last statement's rows
+
+    def connect(self, talk: Talk, password: str) -> Any:
+        from pymysql import Connection
+        from pymysql.constants import CLIENT
+        greeting = talk.until(lambda said: len(said) >= 5)
+        if greeting[4] not in (0x0A, 0xFF):                     # its protocol, or an error
+            raise foreign(greeting, "MySQL")
+        # The password goes as bytes, since the driver would encode a text as Latin-1.
+        connection = Connection(user=self.p.user, password=password.encode(), host=self.p.host, ssl_disabled=True,
+                                database=self.p.database, defer_connect=True, autocommit=True)
+        if self.p.certificate is not None:
+            connection.ssl, connection.ctx = True, Encrypts(self.p)
+        connection.connect(talk)
+        if self.p.certificate is not None and not connection.server_capabilities & CLIENT.SSL:
+            talk.call.warn("it speaks no TLS, so the monitor has logged in without")
+        return connection
+
+    def execute(self, connection: Any, call: Call, statement: str) -> Rows:
+        within_s = limit_s(call)
+        locks_s = max(1, int(within_s))
+        # Versioned comments: MariaDB 10.1 and later runs only the first, MySQL 5.7.8 and later only the second.
+        limits = (f"set innodb_lock_wait_timeout = {locks_s}, lock_wait_timeout = {locks_s} "
+                  f"/*M!100101 , max_statement_time = {within_s:.3f} */ "
+                  f"/*!50708 , max_execution_time = {int(within_s * 1000)} */")
+        with connection.cursor() as cursor:
+            cursor.execute(limits)
+            cursor.execute(statement)
+            self._columns = [column[0] for column in cursor.description or ()]
+            return list(cursor.fetchall())
+
+    def read(self, call: Call) -> None:
+        self.run(call, f"select 1 from {self.p.table or 'information_schema.schemata'} limit 1")
+
+    def write(self, call: Call) -> None:
+        # A user with many rights could write on a replica, and so break its replication.
+        if self.run(call, "select @@read_only")[0][0] not in (0, "OFF"):
+            raise Refused(Cause.READ_ONLY, "", "read_only is set")
+        self.run(call, "replace into sundog_monitor values (1, now())")
+
+    def replicas(self, call: Call) -> Iterator[Replica]:
+        for row in self._show(call, "slave status", "replica status"):
+            status = dict(zip(self._columns, row))
+            yield Replica("", status.get("Seconds_Behind_Master", status.get("Seconds_Behind_Source")))
+        if self.p.replicas is not None and int(self.p.replicas):
+            yield from (Replica(str(row[0]), 0) for row in self._show(call, "slave hosts", "replicas"))
+
+    def _show(self, call: Call, old: str, new: str) -> Rows:
+        """MySQL 8.4 knows only the new words."""
+        try:
+            return self.run(call, f"show {old}")
+        except Refused as error:
+            if error.cause is not Cause.SETUP:
+                raise
+            return self.run(call, f"show {new}")
+
+    def meaning(self, error: Exception) -> SundogError:
+        if len(error.args) != 2 or not isinstance(error.args[0], int):
+            return NotTold(f"its login is not understood: {quoted(str(error))}", "give the monitor a user with a "
+                           "simple password (mysql_native_password), or use TLS", tells=True)
+        number, message = error.args
+        cause = next((cause for cause, numbers in CAUSES.items() if number in numbers), Cause.SETUP)
+        return Refused(cause, number, str(message))

@@ -1,0 +1,139 @@
+"""nfs: does each daemon answer a null call, and can a share be read and written? (RFC 1813, RFC 7530)
+
+The monitor is its own NFS client: a mount of the host's own share can hang in the kernel, and a socket cannot.
+"""
+from contextlib import suppress
+from typing import Annotated, Callable, NamedTuple, Optional
+
+from sundog.config.fields import AbsPath, Field, Word
+from sundog.errors import SundogError
+from sundog.monitor.parts.rpc import Reply, called, opaque, packed
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.verdicts import NotServed, NotTold
+from sundog.monitor.parts.words import FileLevel, Host, Port
+
+TITLE = "file server (NFS)"
+EXAMPLE = "{type: nfs, host: 10.0.0.100, share: /export/home}"
+_FIND, _PORTS_AT, _OF_PORTS, _TCP, _NFS = 3, 111, 100000, 6, 100003
+#: The daemons that NFSv3 has besides nfsd: program and version.
+_DAEMONS = {"mountd": (100005, 3), "lockd": (100021, 4), "statd": (100024, 1)}
+_MOUNT, _UNMOUNT = 1, 3
+_MKDIR3, _RMDIR3, _READDIR3 = 9, 13, 16
+_COMPOUND, _CREATE4, _LOOKUP4, _PUTROOTFH4, _READDIR4, _REMOVE4, _DIRECTORY4 = 1, 6, 15, 24, 26, 28, 2
+#: Cookie and verifier of a directory's beginning, and how much of it is read.
+_FROM_START, _LISTED_BYTES = bytes(16), 4096
+#: A new directory is on disk before the server answers, and needs no open state that the server would have to keep.
+_WRITTEN = opaque(b".sundog-monitor")
+#: Status codes, which both versions and mountd share.
+_ABSENT, _EXISTS = 2, 17
+_FAILS = {5: "I/O error", 6: "no such device", 19: "no such device", 70: "stale file handle", 10006: "server fault"}
+_PASSES = {10008: "it is busy", 10013: "it is in its grace period", 10018: "it is out of resources"}
+_REFUSES = {1: "not permitted", 2: "no such share", 13: "permission denied", 20: "not a directory", 28: "no space left",
+            30: "read-only", 69: "over quota", 10016: "sec=sys is not allowed", 10021: "NFS 4.0 is switched off"}
+
+
+class Version(Word):
+    """What clients speak."""
+    allowed = ("3", "4")
+
+
+class Uid(Field):
+    """A user as NFS names it."""
+    kind = "a user's number"
+    example = "1001"
+
+    @classmethod
+    def objection(cls, text: str) -> str:
+        is_number = text.isascii() and text.isdigit() and len(text) <= 10
+        return "" if is_number and int(text) < 2**32 else "it is no whole number, or too large"
+
+
+class Params(NamedTuple):
+    host: Annotated[Host, "on which address"] = Host("127.0.0.1")
+    port: Annotated[Port, "where it listens"] = Port("2049")
+    version: Annotated[Version, "`3` asks rpcbind, mountd, lockd and statd as well"] = Version("4")
+    share: Annotated[Optional[AbsPath], "a shared directory to list", "only null calls"] = None
+    level: Annotated[FileLevel, "`write`: create and remove `.sundog-monitor` in the share"] = FileLevel("read")
+    uid: Annotated[Uid, "as which user"] = Uid("0")
+
+
+def objection(p: Params, zone: str) -> str:
+    return "level write needs 'share'" if p.level == "write" and p.share is None else ""
+
+
+def ask(p: Params, call: Call) -> str:
+    with call.to(p.host, int(p.port)) as talk:
+        called(talk, "nfsd", _NFS, int(p.version), 0)
+    ports = {name: daemon_port(p, call, name) for name in _DAEMONS if p.version == "3"}
+    if p.share is None:
+        return ", ".join(["nfsd", *ports]) + " answers"
+    return use_version3(p, call, p.share, ports["mountd"]) if ports else use_version4(p, call, p.share)
+
+
+def daemon_port(p: Params, call: Call, name: str) -> int:
+    """Where the daemon has answered a null call."""
+    with call.to(p.host, _PORTS_AT) as talk:
+        port = called(talk, "rpcbind", _OF_PORTS, 2, _FIND, packed(*_DAEMONS[name], _TCP, 0)).word()
+    if not 0 < port < 65536:
+        raise NotServed(f"{name} is not there: rpcbind knows no port of it")
+    with call.to(p.host, port) as talk:
+        talk.where = f"{name} at {talk.where}"
+        called(talk, name, *_DAEMONS[name], 0)
+    return port
+
+
+def use_version3(p: Params, call: Call, share: str, mountd: int) -> str:
+    with call.to(p.host, mountd) as talk:
+        mounted = called(talk, "mountd", *_DAEMONS["mountd"], _MOUNT, opaque(share.encode()), 0)
+        check(mounted.word(), f"{share} cannot be mounted")
+        handle = opaque(mounted.opaque())
+        with suppress(SundogError):     # this only clears the entry that showmount lists
+            called(talk, "mountd", *_DAEMONS["mountd"], _UNMOUNT, opaque(share.encode()), 0)
+
+    def status(procedure: int, arguments: bytes) -> int:
+        return operate(p, call, procedure, handle + arguments).word()
+    check(status(_READDIR3, _FROM_START + packed(_LISTED_BYTES)), f"{share} cannot be read")
+    only_mode = packed(1, 0o700, 0, 0, 0, 0, 0)
+    return write(p, call, lambda: status(_MKDIR3, _WRITTEN + only_mode), lambda: status(_RMDIR3, _WRITTEN))
+
+
+def use_version4(p: Params, call: Call, share: str) -> str:
+    path = [packed(_PUTROOTFH4), *(packed(_LOOKUP4) + opaque(name.encode()) for name in share.split("/") if name)]
+
+    def status(operation: bytes) -> int:
+        return operate(p, call, _COMPOUND, opaque(b"") + packed(0, len(path) + 1) + b"".join(path) + operation).word()
+    only_type, only_mode = packed(1, 2), packed(2, 0, 2) + opaque(packed(0o700))
+    check(status(packed(_READDIR4) + _FROM_START + packed(_LISTED_BYTES, _LISTED_BYTES) + only_type),
+          f"{share} cannot be read")
+    return write(p, call, lambda: status(packed(_CREATE4, _DIRECTORY4) + _WRITTEN + only_mode),
+                 lambda: status(packed(_REMOVE4) + _WRITTEN))
+
+
+def operate(p: Params, call: Call, procedure: int, arguments: bytes) -> Reply:
+    """Each file operation has a new connection, so its silence counts even though the null call was answered."""
+    with call.to(p.host, int(p.port)) as talk:
+        talk.where = f"{p.share} at {talk.where}"
+        return called(talk, "nfsd", _NFS, int(p.version), procedure, arguments, int(p.uid))
+
+
+def write(p: Params, call: Call, create: Callable[[], int], remove: Callable[[], int]) -> str:
+    if p.level == "write":
+        status = create()
+        if status in (0, _EXISTS):
+            status = remove()
+        if status in (0, _ABSENT):      # another monitor may have removed it
+            return f"it reads and writes {p.share}"
+        if status not in _REFUSES:
+            check(status, f"{p.share} cannot be written")
+        call.warn(f"uid {p.uid} cannot write {p.share} ({_REFUSES[status]}), so the monitor falls back to level read")
+    return f"it reads {p.share}"
+
+
+def check(status: int, what: str) -> None:
+    if status in _FAILS:
+        raise NotServed(f"{what}: {_FAILS[status]}")
+    if status in _PASSES:
+        raise NotTold(f"{what}: {_PASSES[status]}")
+    if status:
+        raise NotTold(f"{what}: {_REFUSES.get(status, f'status {status}')}",
+                      "correct share and uid, or share it with this host", tells=True)

@@ -1,0 +1,30 @@
+"""nic: is a data link up, and each port of an aggregation?"""
+from typing import Annotated, NamedTuple
+
+from sundog.monitor.parts.host import SystemName, output
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.verdicts import NotServed, NotTold
+
+TITLE = "network link"
+EXAMPLE = "{type: nic, link: net1}"
+RESTARTS, COMPARED = 0, True
+DLADM = "/usr/sbin/dladm"
+
+
+class Params(NamedTuple):
+    link: Annotated[SystemName, "a physical link, VNIC or aggregation"]
+
+
+def ask(p: Params, call: Call) -> str:
+    text = output(call, DLADM, "show-link", "-p", "-o", "class,state", p.link, inside=True)
+    kind, _, state = text.strip().partition(":")
+    if state == "down":
+        raise NotServed(f"link {p.link} is down")
+    if state != "up":
+        raise NotTold(f"the state of link {p.link} is unknown", "a link reports it only while it is in use", tells=True)
+    if kind == "aggr":
+        ports = output(call, DLADM, "show-aggr", "-x", "-p", "-o", "port,state", p.link, inside=True)
+        for port, _, state in (line.partition(":") for line in ports.splitlines()):
+            if port and state != "up":
+                call.warn(f"port {port} of {p.link} is {state}")
+    return f"link {p.link} is up"

@@ -1,0 +1,163 @@
+"""odbc: does a database with an ODBC driver (Db2, Sybase) let a user in, read, and write one row of its own table?"""
+import re
+from contextlib import suppress
+from typing import Annotated, Any, Dict, Iterator, NamedTuple, Optional, Tuple
+
+from sundog.config.fields import Duration, Field
+from sundog.monitor.parts.sql.isolated import Isolated
+from sundog.monitor.parts.sql.levels import Cause, Refused, Replica, Rows, ask_database
+from sundog.monitor.parts.sql.words import ConnectionKey, Keeping, LagKey, LevelKey, TableKey
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.words import Host, Level, Port, Secret
+
+TITLE = "database (ODBC: Db2, Sybase)"
+EXAMPLE = "{type: odbc, source: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}"
+NEEDS = ("pyodbc",)
+#: Patterns for "SQLSTATE message"; the first match counts. Drivers give 08001 for nearly any failed login.
+CAUSES = {
+    Cause.FULL: r"too many (clients|connections)|connection slots|SQL(1040|1226)N|not enough 'user connections'",
+    Cause.PASSING: r"^(HYT0|HY008|40|57014|57033|55P03)|starting up|shutting down|not yet accepting|recovery mode"
+                   r"|not been recovered|lock wait timeout|max_statement_time",
+    Cause.NO_RIGHT: r"^4250[12]|(permission|command) denied",
+    Cause.READ_ONLY: r"^25006|read.only|SQL1773N",
+    Cause.NO_TABLE: r"^(42S02|42P01|42704|S0002)|\(208\)",
+    Cause.FAILURE: r"^(08S01|58|XX)|connection refused|closed the connection|can't connect to|server is unavailable"
+                   r"|SQL(1032|1224|30081)N|socket failed to connect"}
+
+
+class Dialect(NamedTuple):
+    catalogue: str
+    first_row: str
+    limits: str = ""
+
+
+#: By the beginning of SQL_DBMS_NAME, in lower case.
+DIALECTS = {
+    ("db2",): Dialect("sysibm.sysdummy1", "select 1 from {} fetch first 1 rows only", "set current lock timeout {s}"),
+    ("adaptive server", "ase", "sql server"): Dialect("sysobjects", "select top 1 1 from {}", "set lock wait {s}"),
+    ("microsoft sql",): Dialect("sysobjects", "select top 1 1 from {}", "set lock_timeout {ms}"),
+    ("postgresql",): Dialect("pg_class", "select 1 from {} limit 1", "set statement_timeout = {ms}"),
+    ("mysql", "mariadb"): Dialect("information_schema.schemata", "select 1 from {} limit 1",
+                                  "set lock_wait_timeout = {s}, innodb_lock_wait_timeout = {s}"),
+    ("",): Dialect("information_schema.tables", "select 1 from {} fetch first 1 rows only")}
+
+
+class Source(Field):
+    """A name in odbc.ini, or a connection string."""
+    kind = "an ODBC data source"
+    example = "shop or 'Driver=Db2;Hostname=@HOST@;Port=@PORT@;Database=shop'"
+
+    @classmethod
+    def told(cls, text: str) -> str:
+        return "the source"             # it may hold a password
+
+    @classmethod
+    def objection(cls, text: str) -> str:
+        has_password = re.search(r"(?i)(^|;)\s*(pwd|password)\s*=", text)
+        return "it holds a password, which belongs in password_file" if has_password else super().objection(text)
+
+
+class Variable(Field):
+    """A variable of the driver's environment."""
+    kind = "a variable with its value"
+    example = "DB2INSTANCE=db2inst1"
+
+    @classmethod
+    def objection(cls, text: str) -> str:
+        return super().objection(text) if re.match(r"[A-Za-z_]\w*=", text) else "it does not begin with NAME="
+
+
+class Params(NamedTuple):
+    source: Annotated[Source, "a name in odbc.ini, or a connection string"]
+    user: Annotated[Optional[Field], "who logs in", "as the source says"] = None
+    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
+    host: Annotated[Host, "replaces `@HOST@` in the source"] = Host("127.0.0.1")
+    port: Annotated[Optional[Port], "replaces `@PORT@`; `zone` needs both in the source", "none"] = None
+    environment: Annotated[Tuple[Variable, ...], "variables for the driver", "none"] = ()
+    level: LevelKey = Level("read")
+    table: TableKey = None
+    connection: ConnectionKey = Keeping("keep")
+    lag_query: Annotated[Optional[Field], "gives the replica's lag in seconds; NULL: not connected", "none"] = None
+    lag: LagKey = Duration("1m")
+
+
+def objection(p: Params, zone: str) -> str:
+    if zone and not ("@HOST@" in p.source and "@PORT@" in p.source):
+        return "'zone' needs @HOST@ and @PORT@ in the source"
+    return "" if ("@PORT@" in p.source) == (p.port is not None) else "'port' and @PORT@ in the source need each other"
+
+
+def ask(p: Params, call: Call) -> str:
+    return ask_database(Odbc, p, call)
+
+
+def dialect_of(product: str) -> Dialect:
+    return next(dialect for names, dialect in DIALECTS.items() if product.lower().startswith(names))
+
+
+class Odbc(Isolated):
+    TYPE = "odbc"
+    CREATE = "create table sundog_monitor (id int not null primary key)"
+
+    def environment(self) -> Dict[str, str]:
+        return dict(variable.split("=", 1) for variable in self.p.environment)
+
+    def read(self, call: Call) -> None:
+        dialect = dialect_of(self.product)
+        self.run(call, dialect.first_row.format(self.p.table or dialect.catalogue))
+
+    def write(self, call: Call) -> None:
+        self.run(call, "delete from sundog_monitor where id = 1")
+        self.run(call, "insert into sundog_monitor (id) values (1)")
+
+    def replicas(self, call: Call) -> Iterator[Replica]:
+        if self.p.lag_query is not None:
+            try:
+                rows = self.run(call, self.p.lag_query)
+                yield Replica("", float(rows[0][0]) if rows and rows[0][0] is not None else None)
+            except Refused as error:
+                call.warn(f"lag_query fails: {error.what}")
+            except ValueError:
+                call.warn("lag_query gives no number of seconds")
+
+
+class Driver:
+    """pyodbc over unixODBC. Runs in parts/sql/worker.py."""
+
+    def __init__(self, p: Params) -> None:
+        import pyodbc
+        pyodbc.pooling = False          # a pooled connection is no new login
+        self._p, self._pyodbc = p, pyodbc
+
+    def connect(self, host: str, port: int, password: str) -> Any:
+        source = self._p.source.replace("@HOST@", host).replace("@PORT@", str(port)).rstrip("; ")
+        parts = [source if "=" in source else f"DSN={braced(source)}"]
+        parts += [f"{key}={braced(value)}" for key, value in (("UID", self._p.user), ("PWD", password)) if value]
+        return self._pyodbc.connect(";".join(parts), autocommit=True)
+
+    def product(self, connection: Any) -> str:
+        return str(connection.getinfo(self._pyodbc.SQL_DBMS_NAME))
+
+    def execute(self, connection: Any, statement: str, within_s: float) -> Rows:
+        whole_s = max(1, int(within_s))
+        with suppress(self._pyodbc.Error):                      # not every driver has this limit
+            connection.timeout = whole_s
+        cursor, limits = connection.cursor(), dialect_of(self.product(connection)).limits
+        if limits:
+            cursor.execute(limits.format(s=whole_s, ms=int(within_s * 1000)))
+        cursor.execute(statement)
+        rows = [list(row) for row in cursor.fetchmany(1)] if cursor.description else []
+        cursor.close()
+        return rows
+
+    @staticmethod
+    def explain(error: Exception) -> Tuple[Cause, str, str]:
+        state, message = map(str, error.args if len(error.args) == 2 else ("", repr(error)))
+        cause = next((cause for cause, pattern in CAUSES.items()
+                      if re.search(pattern, f"{state} {message}", re.IGNORECASE)), Cause.SETUP)
+        return cause, state[:5], re.sub(r"^(\[[^]]*\] ?)+| \(SQL\w+\)", "", message)
+
+
+def braced(value: str) -> str:
+    """A value of a connection string, which cannot end its attribute or add another."""
+    return value if re.fullmatch(r"[\w.@-]+", value) else "{" + value.replace("}", "}}") + "}"

@@ -1,0 +1,127 @@
+"""oracle: does the database let a user in through its listener, read, and write one row of a table of its own?"""
+import re
+from typing import Annotated, Any, Dict, Iterator, NamedTuple, Optional, Tuple
+
+from sundog.config.fields import Duration, Field, Word, quoted, strangers
+from sundog.monitor.parts.sql.isolated import Isolated
+from sundog.monitor.parts.sql.levels import Cause, Replica, Rows, ask_database
+from sundog.monitor.parts.sql.words import ConnectionKey, Keeping, LagKey, LevelKey, ReplicasKey, TableKey
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.verdicts import foreign
+from sundog.monitor.parts.words import Host, Level, Port, Secret
+
+TITLE = "database (Oracle)"
+EXAMPLE = "{type: oracle, service: shop, user: monitor, password_file: /etc/sundog/db-password, level: write}"
+NEEDS = ("oracledb",)
+#: ORA numbers; any other is for an operator to correct.
+CAUSES = {
+    Cause.FULL: (18, 20, 2391, 12516, 12518, 12519, 12520),
+    Cause.PASSING: (54, 60, 1013, 1033, 1089, 1090, 1109, 1219, 3156, 4021, 12526, 12527, 12528, 30006),
+    Cause.NO_RIGHT: (1031, 1536, 1950, 41900),
+    Cause.READ_ONLY: (372, 16000),
+    Cause.NO_TABLE: (942,),
+    # A listener forgets the service of an instance that has ended (12505, 12514).
+    Cause.FAILURE: (376, 1034, 1092, 1114, 1115, 1578, 3113, 3114, 3135, 12505, 12514, 12541, 27101)}
+#: The driver's own errors: out of time; the server has hung up; nobody listens.
+DRIVER_CAUSES = {"DPY-4024": Cause.PASSING, "DPY-4011": Cause.FAILURE, "Connection refused": Cause.FAILURE}
+#: On a standby, a lag that was computed from data more than five minutes old means that no redo arrives.
+OWN_LAG = """select case when to_date(datum_time, 'MM/DD/YYYY HH24:MI:SS') > sysdate - 5 / 1440
+    then (sysdate + to_dsinterval(value) - sysdate) * 86400 end
+    from v$dataguard_stats, v$database where v$dataguard_stats.name = 'apply lag' and database_role <> 'PRIMARY'"""
+STANDBYS = """select destination, case status when 'VALID' then 0 end from v$archive_dest
+    where target = 'STANDBY' and status not in ('INACTIVE', 'ALTERNATE') order by 1"""
+MOST_ROWS = 100
+
+
+class Service(Field):
+    """As `lsnrctl services` lists it."""
+    kind = "the name of a database service"
+    example = "shop or shop.example.com"
+
+    @classmethod
+    def objection(cls, text: str) -> str:
+        return strangers(text, "-_.$#") if text else "it is empty"
+
+
+class Role(Word):
+    """An administrative privilege to log in with."""
+    allowed = ("sysdba", "sysdg")
+
+
+class Params(NamedTuple):
+    service: Annotated[Service, "the service name at the listener"]
+    user: Annotated[Field, "who logs in"]
+    password_file: Annotated[Secret, "a file with the password, on each host"]
+    host: Annotated[Host, "on which address"] = Host("127.0.0.1")
+    port: Annotated[Port, "where the listener is"] = Port("1521")
+    role: Annotated[Optional[Role], "a mounted standby needs one", "an ordinary login"] = None
+    level: LevelKey = Level("read")
+    table: TableKey = None
+    connection: ConnectionKey = Keeping("keep")
+    lag: LagKey = Duration("1m")
+    replicas: ReplicasKey = None
+
+
+def ask(p: Params, call: Call) -> str:
+    return ask_database(Oracle, p, call)
+
+
+class Oracle(Isolated):
+    TYPE = "oracle"
+    CREATE = "create table sundog_monitor (id number(1) primary key, written date)"
+
+    def environment(self) -> Dict[str, str]:
+        return {}
+
+    def read(self, call: Call) -> None:
+        table = self.p.table or ("v$database" if self.p.role else "all_users")
+        self.run(call, f"select 1 from {table} where rownum = 1")
+
+    def write(self, call: Call) -> None:
+        self.run(call, "merge into sundog_monitor using dual on (id = 1) when matched then update set written = "
+                       "sysdate when not matched then insert (id, written) values (1, sysdate)")
+
+    def replicas(self, call: Call) -> Iterator[Replica]:
+        yield from (Replica("", lag_s) for lag_s, in self.run(call, OWN_LAG))
+        yield from (Replica(quoted(str(name)), lag_s) for name, lag_s in self.run(call, STANDBYS))
+
+
+class Driver:
+    """python-oracledb in thin mode, which needs no Oracle client. Runs in parts/sql/worker.py."""
+
+    def __init__(self, p: Params) -> None:
+        import oracledb
+        self._p, self._oracledb = p, oracledb
+
+    def connect(self, host: str, port: int, password: str) -> Any:
+        mode = getattr(self._oracledb, f"AUTH_MODE_{(self._p.role or 'default').upper()}")
+        # Urgent TCP data would not pass the relay. The monitor limits the time of a login itself.
+        connection = self._oracledb.connect(user=str(self._p.user), password=password, host=host, port=port, mode=mode,
+                                            service_name=str(self._p.service), disable_oob=True,
+                                            tcp_connect_timeout=86400)
+        connection.autocommit = True
+        return connection
+
+    @staticmethod
+    def check(first: bytes) -> None:
+        """The driver takes anything for a packet. A listener's has a type: accept, refuse, redirect or resend."""
+        if first[4:5] not in (b"", b"\x02", b"\x04", b"\x05", b"\x0b"):
+            raise foreign(first, "Oracle Net")
+
+    def product(self, connection: Any) -> str:
+        return "Oracle"
+
+    def execute(self, connection: Any, statement: str, within_s: float) -> Rows:
+        connection.call_timeout = int(within_s * 1000)          # also ends a wait for a lock
+        with connection.cursor() as cursor:
+            cursor.execute(statement)
+            return list(cursor.fetchmany(MOST_ROWS)) if cursor.description else []
+
+    @staticmethod
+    def explain(error: Exception) -> Tuple[Cause, str, str]:
+        # The connection's id differs each time, and would make each answer a new one.
+        message = re.sub(r"(?m)^Help: .*|^DPY-6005: .*\n| ?\(CONNECTION_ID=[^)]*\)", "", str(error)) or repr(error)
+        numbers = {int(number) for number in re.findall(r"ORA-(\d{1,5})", message)}
+        causes = [cause for cause, known in CAUSES.items() if numbers.intersection(known)]
+        causes += [cause for text, cause in DRIVER_CAUSES.items() if text in message]
+        return causes[0] if causes else Cause.SETUP, "", message

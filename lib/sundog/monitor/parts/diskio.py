@@ -1,0 +1,59 @@
+"""One timed read of a raw device, or one synchronous write. A child process does it: hung I/O cannot be killed."""
+import errno
+import os
+import sys
+
+from sundog.config.fields import Duration
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.verdicts import NotServed, NotTold
+
+DD, FILE = "/usr/bin/dd", ".sundog-monitor"
+#: O_EXCL follows no link that the directory's owner has planted.
+PROGRAM = """import os, sys, time
+how, path = sys.argv[1:]
+began = time.monotonic()
+try:
+    if how == "read":
+        os.read(os.open(path, os.O_RDONLY), 8192)
+    else:
+        fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+        try:
+            os.write(fd, os.urandom(8192))
+            os.fsync(fd)
+        finally:
+            os.unlink(path)
+except OSError as error:
+    sys.exit(error.strerror)
+print(time.monotonic() - began)
+"""
+#: A zone need not have Python. dd(8) follows links, so it writes in a new directory that only root can change.
+IN_ZONE = {"read": f'exec {DD} if="$1" of=/dev/null bs=8k count=1',
+           "write": f'mkdir -m 700 "$1" && cd "$1" && test -O . -a ! -k . || exit; '
+                    f'{DD} if=/dev/zero of={FILE} bs=8k count=1 oflag=sync; status=$?; '
+                    f'rm -f {FILE}; cd /; rmdir "$1"; exit $status'}
+#: The disk or the path to it has failed. A full file system or a wrong name would be the same on any host.
+FAILURES = ("I/O error", *map(os.strerror, (errno.EIO, errno.ENXIO, errno.ENODEV, errno.EROFS, errno.ESTALE)))
+
+
+def read(call: Call, device: str, slow: Duration) -> str:
+    return _timed(call, f"a read of {device}", slow, "read", device)
+
+
+def write(call: Call, directory: str, slow: Duration) -> str:
+    path = os.path.join(directory, f"{FILE}-{os.urandom(4).hex()}")
+    return _timed(call, f"a write in {directory}", slow, "write", path)
+
+
+def _timed(call: Call, what: str, slow: Duration, how: str, path: str) -> str:
+    done = call.run(["/bin/bash", "-c", IN_ZONE[how], "bash", path]) if call.zone else \
+        call.here([sys.executable, "-IS", "-c", PROGRAM, how, path])
+    if done.timed_out:
+        raise NotTold(f"{what} did not end within {call.within_s:g} s", silent=True)
+    if done.rc:
+        said = f"{what} failed: {(done.said.splitlines() or [f'status {done.rc}'])[0][:200]}"
+        raise NotServed(said) if any(one in done.err for one in FAILURES) else NotTold(said, tells=True)
+    took_s = done.took_s if call.zone else float(done.out)
+    said = f"{what} took {took_s * 1000:.0f} ms"
+    if took_s >= slow.seconds:
+        call.warn(said)
+    return said

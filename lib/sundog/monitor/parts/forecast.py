@@ -1,0 +1,49 @@
+"""When will a pool be full? A trend through hourly samples of its used space. Times are seconds since 1970."""
+import contextlib
+import json
+import os
+import time
+from itertools import combinations
+from typing import List, Optional, Sequence, Tuple
+
+from sundog.config.install import write_whole
+
+FOLDER = "/var/sundog/filling"
+HOUR_S, DAY_S = 3600, 86400
+#: Three days outweigh a nightly dump that is deleted in the morning.
+KEPT, FEWEST = 72, 6
+WEEKDAYS = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
+
+Sample = Tuple[int, int]                # time, bytes in use
+
+
+def sampled(pool: str, now: float, used: int) -> List[Sample]:
+    """The stored samples of a pool, with a new one if an hour has passed. A damaged file starts the series again."""
+    path = os.path.join(FOLDER, pool)
+    samples: List[Sample] = []
+    with contextlib.suppress(OSError, ValueError, TypeError), open(path, encoding="ascii") as file:
+        samples = [(int(at), int(size)) for at, size in json.load(file) if now - KEPT * HOUR_S < at <= now]
+    if not samples or now >= samples[-1][0] + HOUR_S:
+        samples.append((int(now), used))
+        with contextlib.suppress(OSError):      # a full root pool must still be reported
+            os.makedirs(FOLDER, 0o700, exist_ok=True)
+            write_whole(path, json.dumps(samples).encode())
+    return samples
+
+
+def seconds_left(samples: Sequence[Sample], available: int) -> Optional[float]:
+    """None if the pool does not grow steadily, or the series is too short to tell."""
+    slopes = sorted((b[1] - a[1]) / (b[0] - a[0]) for a, b in combinations(samples, 2) if b[0] > a[0])
+    if len(samples) < FEWEST or not slopes:
+        return None
+    # A single large copy tilts at most 60 % of all pairs, so the slope at one third does not see it.
+    rate = slopes[len(slopes) // 3]
+    return available / rate if rate > 0 else None
+
+
+def day(now: float, then: float) -> str:
+    """"today", "on Thursday", or a date, by this host's calendar."""
+    today, other = time.localtime(now), time.localtime(then)
+    if today[:3] == other[:3]:
+        return "today"
+    return f"on {WEEKDAYS[other.tm_wday] if then - now < 6 * DAY_S else time.strftime('%Y-%m-%d', other)}"

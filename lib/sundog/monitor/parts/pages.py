@@ -1,0 +1,99 @@
+"""One HTTP GET, with a Basic or Digest login. Redirections are not followed."""
+from typing import Any, NamedTuple
+
+from sundog.link.key import password_of
+from sundog.monitor.parts.talk import MOST_BYTES, Call, Talk
+from sundog.monitor.parts.verdicts import NotServed, NotTold, foreign, shown
+
+REFUSALS = (401, 403, 407, 429)
+
+
+class Page(NamedTuple):
+    """`body`: its first MOST_BYTES. `challenge`: the Digest login that the server asks for."""
+    status: int
+    reason: str
+    body: bytes
+    challenge: str
+
+    @property
+    def said(self) -> str:
+        return f"status {self.status} {self.reason[:60]}".strip()
+
+    def json(self) -> Any:
+        """None where it is no JSON."""
+        import json
+        try:
+            return json.loads(self.body)
+        except (ValueError, RecursionError):
+            return None
+
+    def unexpected(self, product: str) -> NotTold:
+        return NotTold(f"it is no status page of {product}: {shown(self.body)}", "correct the url", tells=True)
+
+
+def get(call: Call, p: Any, url: str, name: str = "", reads: bool = True, accept: str = "*/*",
+        basic: bool = True) -> Page:
+    """`p` has user, password_file and certificate. `basic`: send a Basic login without being asked for it."""
+    if p.user is None:
+        return _get(call, p, url, name, reads, accept, "")
+    from base64 import b64encode
+    password = password_of(p.password_file) if p.password_file else ""
+    login = "Basic " + b64encode(f"{p.user}:{password}".encode()).decode()
+    page = _get(call, p, url, name, reads, accept, login if basic else "")
+    if page.status != 401 or basic and not page.challenge:
+        return page
+    return _get(call, p, url, name, reads, accept,
+                _digest(page.challenge, url, p.user, password) if page.challenge else login)
+
+
+def status_page(call: Call, p: Any, path: str, remedy: str, basic: bool = True) -> Page:
+    """An application server's page below `p.url`, with status 200 or 5xx. `remedy`: how to switch the page on."""
+    page = get(call, p, p.url.rstrip("/") + path, accept="application/json, */*", basic=basic)
+    if page.status in REFUSALS:
+        raise NotTold(f"it refuses the login: {page.said}", f"correct user and password_file; {remedy}", tells=True)
+    if page.status != 200 and page.status < 500:
+        raise NotTold(f"it has no page {path.partition('?')[0]}: {page.said}", remedy, tells=True)
+    return page
+
+
+def _get(call: Call, p: Any, address: str, name: str, reads: bool, accept: str, login: str) -> Page:
+    from http.client import HTTPException, HTTPResponse
+    from urllib.parse import urlsplit
+    url = urlsplit(address)
+    path = (url.path or "/") + (f"?{url.query}" if url.query else "")
+    lines = [f"GET {path} HTTP/1.1", f"Host: {name or url.netloc}", "User-Agent: sundog-monitor", f"Accept: {accept}",
+             "Accept-Encoding: identity", "Connection: close", *([f"Authorization: {login}"] if login else [])]
+    with call.to(url.hostname or "", url.port or (443 if url.scheme == "https" else 80)) as talk:
+        if url.scheme == "https":
+            talk.encrypt(p.certificate, name)
+        talk.send("\r\n".join([*lines, "", ""]).encode())
+        response = HTTPResponse(talk)   # type: ignore[arg-type]
+        try:
+            response.begin()
+            body = response.read(MOST_BYTES) if reads else b""
+        except HTTPException as error:
+            raise _no_http(talk, error) from None
+    offers = response.headers.get_all("WWW-Authenticate") or []
+    challenge = next((one[len("digest "):] for one in offers if one.lower().startswith("digest ")), "")
+    return Page(response.status, response.reason, body, " ".join(challenge.splitlines()))
+
+
+def _digest(challenge: str, url: str, user: str, password: str) -> str:
+    from urllib import request
+    handler = request.HTTPDigestAuthHandler(passwords := request.HTTPPasswordMgrWithDefaultRealm())
+    passwords.add_password(None, url, user, password)
+    try:
+        offered = request.parse_keqv_list(request.parse_http_list(challenge))
+        return f"Digest {handler.get_authorization(request.Request(url), offered)}"
+    except (ValueError, IndexError, OSError):
+        raise NotTold("its Digest login is not understood", "offer Digest with MD5, or Basic", tells=True) from None
+
+
+def _no_http(talk: Talk, error: Exception) -> Exception:
+    """What to think of an answer that http.client does not read."""
+    from http.client import IncompleteRead, RemoteDisconnected
+    if isinstance(error, RemoteDisconnected):
+        return NotServed(f"{talk.where} hangs up without an answer")
+    if isinstance(error, IncompleteRead):
+        return NotServed(f"{talk.where} hangs up in the middle of the page")
+    return foreign(str(error).encode(), "HTTP")

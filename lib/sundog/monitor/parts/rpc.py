@@ -1,0 +1,70 @@
+"""ONC RPC over TCP (RFC 5531), and the XDR that NFS needs (RFC 4506)."""
+import os
+from typing import Optional
+
+from sundog.monitor.parts.talk import MOST_BYTES, Talk
+from sundog.monitor.parts.verdicts import NotServed, NotTold, foreign
+
+_LAST_FRAGMENT, _AUTH_SYS, _RPC_MISMATCH = 0x80000000, 1, 0
+
+
+def packed(*words: int) -> bytes:
+    return b"".join(word.to_bytes(4, "big") for word in words)
+
+
+def opaque(data: bytes) -> bytes:
+    return packed(len(data)) + data + bytes(-len(data) % 4)
+
+
+class Reply:
+    """Read from the front. Raises NotTold where it is too short."""
+
+    def __init__(self, data: bytes) -> None:
+        self._data, self._at = data, 0
+
+    def word(self) -> int:
+        return int.from_bytes(self.take(4), "big")
+
+    def opaque(self) -> bytes:
+        return self.take(self.word())
+
+    def take(self, count: int) -> bytes:
+        data = self._data[self._at:self._at + count]
+        if len(data) < count:
+            raise foreign(self._data, "RPC")
+        self._at += count + -count % 4
+        return data
+
+
+def called(talk: Talk, name: str, program: int, version: int, procedure: int, arguments: bytes = b"",
+           uid: Optional[int] = None) -> Reply:
+    """The results of a procedure. `uid`: call as this user, and the group of that number."""
+    mark = os.urandom(4)
+    user = packed(0, 0) if uid is None else \
+        packed(_AUTH_SYS) + opaque(packed(0) + opaque(b"sundog") + packed(uid, uid, 0))
+    message = mark + packed(0, 2, program, version, procedure) + user + packed(0, 0) + arguments
+    talk.send(packed(_LAST_FRAGMENT | len(message)) + message)
+    record = _record(talk)
+    reply = Reply(record)
+    if reply.take(8) != mark + packed(1):
+        raise foreign(record, "RPC")
+    if reply.word():
+        if reply.word() == _RPC_MISMATCH:
+            raise NotServed(f"{name} does not serve version {version}")
+        raise NotTold(f"{name} refuses the monitor's credentials", "allow sec=sys from unprivileged ports", tells=True)
+    reply.word()
+    reply.opaque()                      # the verifier
+    if reply.word():
+        raise NotServed(f"{name} does not serve version {version}")
+    return reply
+
+
+def _record(talk: Talk) -> bytes:
+    record, last = b"", 0
+    while not last:
+        head = talk.exactly(4)
+        last, length = divmod(int.from_bytes(head, "big"), _LAST_FRAGMENT)
+        if not 0 < length <= MOST_BYTES - len(record):
+            raise foreign(head + talk.rest(), "RPC")
+        record += talk.exactly(length)
+    return record

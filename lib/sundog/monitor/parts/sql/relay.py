@@ -1,0 +1,59 @@
+"""A loopback port for drivers that open their own sockets: it leads into a zone, and checks a server's first bytes."""
+import os
+import select
+import socket
+import threading
+from contextlib import contextmanager, suppress
+from typing import Callable, Iterator, List, Optional, Tuple
+
+from sundog.errors import SundogError
+from sundog.monitor.parts.talk import Call, Talk
+
+#: Raises SundogError at the first bytes of another protocol.
+Check = Optional[Callable[[bytes], None]]
+
+
+@contextmanager
+def relay(call: Call, host: str, port: int, check: Check) -> Iterator[Tuple[str, int]]:
+    """The address to connect to. It listens only within the block; its connections last until one side closes."""
+    troubles: List[SundogError] = []
+    stop, stopped = socket.socketpair()
+    with socket.create_server(("127.0.0.1", 0)) as listener, stopped:
+        def accept() -> None:
+            while stopped not in select.select([listener, stopped], [], [])[0]:
+                client = listener.accept()[0]
+                try:
+                    threading.Thread(target=_copy, args=(client, call.to(host, port), check, troubles),
+                                     daemon=True).start()
+                except SundogError as error:
+                    troubles.append(error)
+                    client.close()
+        acceptor = threading.Thread(target=accept, daemon=True)
+        acceptor.start()
+        try:
+            yield listener.getsockname()
+        except Exception:
+            if troubles:                # the driver only saw its connection close
+                raise troubles[0] from None
+            raise
+        finally:
+            stop.close()
+            acceptor.join()
+
+
+def _copy(client: socket.socket, talk: Talk, check: Check, troubles: List[SundogError]) -> None:
+    with talk, client, socket.socket(fileno=os.dup(talk.fileno())) as server, suppress(OSError):
+        server.setblocking(True)
+        while True:
+            for source in select.select([server, client], [], [])[0]:
+                data = source.recv(65536)
+                if not data:
+                    return
+                if check and source is server:
+                    try:
+                        check(data)
+                    except SundogError as error:
+                        troubles.append(error)
+                        return
+                    check = None
+                (server if source is client else client).sendall(data)

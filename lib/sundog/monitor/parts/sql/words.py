@@ -1,0 +1,29 @@
+"""The keys that database monitors share."""
+import re
+from typing import Annotated, Optional
+
+from sundog.config.fields import Duration, Field, Word
+from sundog.monitor.parts.words import Count, Level
+
+
+class Table(Field):
+    """A name that needs no quoting, so it cannot change the statement that it stands in."""
+    kind = "the name of a table"
+    example = "orders or shop.orders"
+
+    @classmethod
+    def objection(cls, text: str) -> str:
+        plain = re.fullmatch(r"[^\W\d][\w$]{0,127}(\.[^\W\d][\w$]{0,127})?", text)
+        return "" if plain else "only letters, digits, '_', '$' and one '.' are allowed"
+
+
+class Keeping(Word):
+    """What becomes of a connection after a look."""
+    allowed = ("keep", "close")
+
+
+LevelKey = Annotated[Level, "`write`: one row of the table `sundog_monitor`, which it creates"]
+TableKey = Annotated[Optional[Table], "a table to read one row from", "the catalogue"]
+ConnectionKey = Annotated[Keeping, "`keep`: one connection stays open, for when none is free"]
+LagKey = Annotated[Duration, "warn when a replica is further behind"]
+ReplicasKey = Annotated[Optional[Count], "warn when fewer replicas are connected", "any number"]

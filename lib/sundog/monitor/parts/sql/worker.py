@@ -1,0 +1,98 @@
+"""The process of a compiled database driver (isolated.py). It ends when its monitor closes the socket.
+
+A type's `Driver(p)` has `connect(host, port, password)`, `product(connection)`, `execute(connection, statement,
+within_s)` and `explain(error)`, which gives cause, code and message. It may have `check(first_bytes)`.
+"""
+import json
+import os
+import queue
+import resource
+import socket
+import threading
+import time
+from contextlib import ExitStack, suppress
+from typing import Any, Dict, Optional
+
+from sundog.kinds import MONITORS
+from sundog.monitor.parts import inside
+from sundog.monitor.parts.sql.relay import relay
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.verdicts import NotServed, NotTold
+from sundog.words import made
+
+LOGOUT_S = 0.3
+#: A driver may believe a length that a server of another protocol has sent.
+MOST_MEMORY = 768 << 20
+LONGEST_MESSAGE = 1000
+
+
+class Worker:
+    def __init__(self) -> None:
+        self._driver: Any = None
+        self._connection: Any = None
+
+    def reply(self, request: Dict[str, Any]) -> Dict[str, Any]:
+        try:
+            return {"result": self._result(request)}
+        except NotServed as error:
+            return {"not_served": error.what}
+        except NotTold as error:
+            return {"not_told": [error.what, error.remedy, error.silent, error.tells]}
+        except Exception as error:  # noqa: BLE001 (a driver raises anything at bytes of another protocol)
+            if self._driver is None:
+                return {"not_told": [f"the driver cannot be loaded: {error}", "install it again", False, True]}
+            cause, code, message = self._driver.explain(error)
+            return {"refused": [cause.name, code, message[:LONGEST_MESSAGE]]}
+
+    def _result(self, request: Dict[str, Any]) -> Any:
+        if "statement" in request:
+            return self._driver.execute(self._connection, request["statement"], request["within_s"])
+        if "password" in request:
+            return self._login(request["password"], request["within_s"])
+        kind = MONITORS.module(request["type"])
+        self._p, self._zone, inside.ZLOGIN = made(kind.Params, request["params"]), request["zone"], request["zlogin"]
+        self._driver = kind.Driver(self._p)
+        return None
+
+    def _login(self, password: str, within_s: float) -> Any:
+        host, port = str(self._p.host), int(self._p.port or 0)
+        check = getattr(self._driver, "check", None)
+        with ExitStack() as stack:
+            if self._zone or check:
+                host, port = stack.enter_context(relay(Call(within_s, self._zone), host, port, check))
+            connection = self._driver.connect(host, port, password)
+        self.logout()
+        self._connection = connection
+        return self._driver.product(connection)
+
+    def logout(self) -> None:
+        if self._connection is not None:
+            with suppress(Exception):
+                self._connection.close()
+
+
+def _listen(line: socket.socket, requests: "queue.SimpleQueue[Optional[bytes]]") -> None:
+    """A thread of its own ends the process even while the driver hangs."""
+    with suppress(OSError):
+        for request in line.makefile("rb"):
+            requests.put(request)
+    requests.put(None)
+    time.sleep(LOGOUT_S)
+    os._exit(0)
+
+
+def main() -> None:
+    with suppress(ValueError):          # the limit is lower already
+        resource.setrlimit(resource.RLIMIT_DATA, (MOST_MEMORY, MOST_MEMORY))
+    resource.setrlimit(resource.RLIMIT_CORE, (0, 0))            # a core file would hold the password
+    line, worker = socket.socket(fileno=0), Worker()
+    requests: "queue.SimpleQueue[Optional[bytes]]" = queue.SimpleQueue()
+    threading.Thread(target=_listen, args=(line, requests), daemon=True).start()
+    for request in iter(requests.get, None):
+        line.sendall(json.dumps(worker.reply(json.loads(request)), default=str).encode() + b"\n")
+    worker.logout()
+    os._exit(0)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,28 @@
+"""What a conversation with a server may come to besides a good answer, and how its words are quoted."""
+from sundog.config.fields import quoted
+from sundog.errors import SundogError
+
+
+class NotServed(SundogError):
+    """The server says no, or is not there."""
+
+
+class NotTold(SundogError):
+    """Whether it serves is not known. `silent`: it has not said one byte; `tells`: an operator has to correct this."""
+
+    def __init__(self, what: str, remedy: str = "", silent: bool = False, tells: bool = False) -> None:
+        super().__init__(what, remedy)
+        self.silent, self.tells = silent, tells
+
+
+class Untrusted(SundogError):
+    """Its certificate is not what a client trusts."""
+
+
+def shown(said: bytes) -> str:
+    """What a server has said, as a message may quote it."""
+    return quoted(said.decode("utf-8", "replace").strip())
+
+
+def foreign(said: bytes, language: str) -> NotTold:
+    return NotTold(f"it does not speak {language}: it says {shown(said)}", "correct the monitor's port", tells=True)

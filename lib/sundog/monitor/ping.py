@@ -1,0 +1,44 @@
+"""ping: do enough of some addresses answer? All are asked at the same time."""
+from concurrent.futures import ThreadPoolExecutor
+from typing import Annotated, NamedTuple, Tuple
+
+from sundog.config.fields import Address
+from sundog.monitor.parts.host import finished
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.verdicts import NotServed, NotTold
+from sundog.monitor.parts.words import Count
+
+TITLE = "ping targets"
+EXAMPLE = "{type: ping, targets: [10.0.0.253, 10.0.0.254]}"
+RESTARTS, COMPARED = 0, True
+PING = "/usr/sbin/ping"
+
+
+class Params(NamedTuple):
+    targets: Annotated[Tuple[Address, ...], "the addresses, at most 16"]
+    least: Annotated[Count, "bad when fewer answer"] = Count("1")
+
+
+def ask(p: Params, call: Call) -> str:
+    with ThreadPoolExecutor(len(p.targets)) as threads:
+        alive = list(threads.map(lambda target: _answers(call, target), p.targets))
+    silent = "no answer from " + ", ".join(target for target, answers in zip(p.targets, alive) if not answers)
+    if sum(alive) < int(p.least):
+        raise NotServed(silent)
+    if not all(alive):
+        call.warn(silent)
+    return f"{sum(alive)} of {len(alive)} targets answer"
+
+
+def _answers(call: Call, target: str) -> bool:
+    # ping(8) sends once a second until its time-out, which must end well before the monitor's.
+    done = finished(call, PING, target, str(max(1, int(call.within_s / 2))), inside=True)
+    if done.rc not in (0, 1) or done.err.startswith("zlogin: "):
+        raise NotTold(f"ping cannot be run: {done.last_line[:200]}", tells=True)
+    return done.rc == 0
+
+
+def objection(p: Params, zone: str) -> str:
+    if not 1 <= len(p.targets) <= 16:
+        return "it needs 1 to 16 targets"
+    return "" if 1 <= int(p.least) <= len(p.targets) else f"'least' must be 1 to {len(p.targets)}"

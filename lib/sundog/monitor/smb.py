@@ -1,0 +1,88 @@
+"""smb: does the server of Windows shares let a user in, and can a share be read and written?"""
+import os
+from typing import Annotated, NamedTuple, Optional, Sequence
+
+from sundog.config.fields import Field
+from sundog.link.key import password_of
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.verdicts import NotServed, NotTold, foreign
+from sundog.monitor.parts.words import FileLevel, Host, Port, Secret
+
+TITLE = "file server (SMB)"
+EXAMPLE = "{type: smb, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/smb-password, share: files}"
+_MARK, _DIALECTS = b"\xfeSMB", {0x0202: "2.0.2", 0x0210: "2.1", 0x0300: "3.0", 0x0302: "3.0.2"}
+#: STATUS_NOT_SUPPORTED: no dialect in common, as with "server min protocol = SMB3_11" (MS-SMB2, 3.3.5.4).
+_OTHERS = 0xC00000BB
+#: The only dialect of SMB 2 that pysmb speaks.
+_OF_SESSION = 0x0202
+
+
+class Params(NamedTuple):
+    host: Annotated[Host, "on which address"] = Host("127.0.0.1")
+    port: Annotated[Port, "where it listens"] = Port("445")
+    user: Annotated[Optional[Field], "who logs in; also `DOMAIN\\user`", "only the protocol is negotiated"] = None
+    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
+    share: Annotated[Optional[Field], "a share to open; needs `user`", "the login is enough"] = None
+    level: Annotated[FileLevel, "`write`: write and delete `sundog-monitor.tmp` in the share"] = FileLevel("read")
+
+
+def objection(p: Params, zone: str) -> str:
+    if p.share is not None and p.user is None:
+        return "'share' needs 'user'"
+    return "level write needs 'share'" if p.level == "write" and p.share is None else ""
+
+
+def ask(p: Params, call: Call) -> str:
+    if p.user is not None:
+        if negotiate(p, call, [_OF_SESSION]):
+            return use_session(p, call, p.user)
+        call.warn("the monitor cannot log in, as the server does not allow SMB 2.0.2: allow it, or leave out user")
+    dialect = negotiate(p, call, list(_DIALECTS))
+    return f"it speaks SMB {dialect}" if dialect else "it speaks SMB, and only newer than 3.0.2"
+
+
+def use_session(p: Params, call: Call, user: str) -> str:
+    try:
+        from sundog.monitor.parts.smb_session import Session
+    except ImportError:
+        raise NotTold("a login needs the Python package pysmb", "python3 -m pip install pysmb", tells=True) from None
+    password = password_of(p.password_file) if p.password_file else ""
+    with call.to(p.host, int(p.port)) as talk:
+        session = Session(talk, user, password)
+        session.login()
+        if p.share is None:
+            return f"it lets {user} in"
+        session.read_share(p.share)
+        if p.level == "write":
+            try:
+                session.write_share(p.share)
+                return f"it reads and writes {p.share}"
+            except NotTold as error:
+                if not error.tells:
+                    raise
+                call.warn(f"{error.what}, so the monitor falls back to level read")
+    return f"it reads {p.share}"
+
+
+def negotiate(p: Params, call: Call, dialects: Sequence[int]) -> str:
+    """The dialect that the server chooses (MS-SMB2, 2.2.3); "" if it speaks none of them."""
+    header = _MARK + numbers(64, 0) + bytes(6) + numbers(1) + bytes(48)
+    request = numbers(36, len(dialects), 1, 0) + bytes(4) + os.urandom(16) + bytes(8) + numbers(*dialects)
+    with call.to(p.host, int(p.port)) as talk:
+        talk.send((len(header) + len(request)).to_bytes(4, "big") + header + request)
+        head = talk.exactly(4)
+        if head[0]:
+            raise foreign(head + talk.rest(), "SMB")
+        reply = talk.exactly(int.from_bytes(head, "big"))
+    if reply[:4] != _MARK or len(reply) < 70:
+        raise foreign(reply, "SMB 2")
+    status, dialect = int.from_bytes(reply[8:12], "little"), int.from_bytes(reply[68:70], "little")
+    if status == _OTHERS:
+        return ""
+    if status:
+        raise NotServed(f"it answers status 0x{status:08x}")
+    return _DIALECTS.get(dialect, hex(dialect))
+
+
+def numbers(*words: int) -> bytes:
+    return b"".join(word.to_bytes(2, "little") for word in words)

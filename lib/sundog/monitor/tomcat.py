@@ -1,0 +1,42 @@
+"""tomcat: does the manager's list of applications say that one is running?"""
+from typing import Annotated, NamedTuple, Optional
+
+from sundog.config.fields import Field, quoted
+from sundog.monitor.parts.pages import status_page
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.verdicts import NotServed, NotTold
+from sundog.monitor.parts.words import Certificate, Secret, Url
+
+TITLE = "application server (Tomcat)"
+EXAMPLE = "{type: tomcat, user: monitor, password_file: /etc/sundog/app-password, application: /shop}"
+REMEDY = "deploy the manager application, and give the user the role manager-script"
+
+
+class Params(NamedTuple):
+    url: Annotated[Url, "the server"] = Url("http://127.0.0.1:8080")
+    user: Annotated[Optional[Field], "a user with the role `manager-script`", "nobody"] = None
+    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
+    application: Annotated[Optional[Field], "a context path that has to run", "a stopped one is a warning"] = None
+    certificate: Annotated[Certificate, "`trusted`: warn of one that clients do not trust"] = Certificate("any")
+
+
+def ask(p: Params, call: Call) -> str:
+    page = status_page(call, p, "/manager/text/list", REMEDY)
+    if page.status != 200:
+        raise NotServed(f"it answers {page.said}")
+    if not page.body.startswith(b"OK"):
+        raise page.unexpected("Tomcat")
+    # A line is path:state:sessions:name. A path has a line for each deployed version.
+    rows = [line.split(":") for line in page.body.decode("utf-8", "replace").splitlines()[1:] if ":" in line]
+    running = {row[0] for row in rows if row[1] == "running"}
+    stopped = {row[0] for row in rows} - running
+    if p.application is None:
+        for path in sorted(stopped)[:5]:
+            call.warn(f"application {quoted(path)} is stopped")
+        return f"applications running: {len(running)}"
+    path = "/" + p.application.strip("/")
+    if path in stopped:
+        raise NotServed(f"application {path} is stopped")
+    if path not in running:
+        raise NotTold(f"it has no application {path}", "deploy it, or correct application", tells=True)
+    return f"application {path} is running"

@@ -1,0 +1,41 @@
+"""weblogic: what does a server's REST interface (12.2.1 and later) say of its state and health?"""
+from typing import Annotated, NamedTuple, Optional
+
+from sundog.config.fields import Field, quoted
+from sundog.monitor.parts.pages import status_page
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.verdicts import NotServed, NotTold
+from sundog.monitor.parts.words import Certificate, Secret, Url
+
+TITLE = "application server (WebLogic)"
+EXAMPLE = "{type: weblogic, user: monitor, password_file: /etc/sundog/app-password}"
+PATH = "/management/weblogic/latest/serverRuntime?links=none&fields=state,healthState"
+REMEDY = "enable RESTful Management Services, and put the user in the group Monitors"
+
+
+class Params(NamedTuple):
+    url: Annotated[Url, "the server"] = Url("http://127.0.0.1:7001")
+    user: Annotated[Optional[Field], "a user in the group Monitors", "nobody"] = None
+    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
+    certificate: Annotated[Certificate, "`trusted`: warn of one that clients do not trust"] = Certificate("any")
+
+
+def ask(p: Params, call: Call) -> str:
+    page = status_page(call, p, PATH, REMEDY)
+    if page.status == 503:
+        raise NotTold(f"it is starting or overloaded: {page.said}")
+    if page.status != 200:
+        raise NotServed(f"it answers {page.said}")
+    runtime = page.json()
+    try:
+        state, health = runtime["state"].upper(), runtime["healthState"]["state"].lower()
+    except (TypeError, KeyError, AttributeError):
+        raise page.unexpected("WebLogic") from None
+    if state.startswith("FAILED") or health == "failed":
+        raise NotServed(f"its state is {quoted(state)}, its health {quoted(health)}")
+    if state != "RUNNING":
+        # A server stays in these two states until an operator acts.
+        raise NotTold(f"its state is {quoted(state)}", "resume it", tells=state in ("ADMIN", "STANDBY"))
+    if health != "ok":
+        call.warn(f"its health is {quoted(health)}")
+    return "it is running"

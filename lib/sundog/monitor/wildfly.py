@@ -1,0 +1,43 @@
+"""wildfly: does the management interface of WildFly or JBoss EAP say that server and deployment are running?"""
+from typing import Annotated, NamedTuple, Optional
+
+from sundog.config.fields import Field
+from sundog.monitor.parts.pages import status_page
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.verdicts import NotServed, NotTold
+from sundog.monitor.parts.words import Certificate, Secret, Url
+
+TITLE = "application server (WildFly, JBoss EAP)"
+EXAMPLE = "{type: wildfly, user: monitor, password_file: /etc/sundog/app-password, application: shop.war}"
+REMEDY = "ask the management port of a standalone server, as a user from add-user.sh"
+
+
+class Params(NamedTuple):
+    url: Annotated[Url, "the management interface"] = Url("http://127.0.0.1:9990")
+    user: Annotated[Optional[Field], "a management user", "nobody"] = None
+    password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
+    application: Annotated[Optional[Field], "a deployment that has to run", "the server is enough"] = None
+    certificate: Annotated[Certificate, "`trusted`: warn of one that clients do not trust"] = Certificate("any")
+
+
+def ask(p: Params, call: Call) -> str:
+    page = status_page(call, p, "/management?operation=attribute&name=server-state", REMEDY, basic=False)
+    state = page.json()
+    if page.status == 503 or state in ("starting", "stopping"):
+        raise NotTold("it is starting or stopping")
+    if state in ("reload-required", "restart-required"):
+        call.warn(f"its state is {state}")
+    elif state != "running":
+        raise page.unexpected("WildFly")
+    return "it is running" if p.application is None else deployment(p, call, p.application)
+
+
+def deployment(p: Params, call: Call, name: str) -> str:
+    from urllib.parse import quote
+    path = f"/management/deployment/{quote(name, safe='')}?operation=attribute&name=status"
+    status = status_page(call, p, path, "deploy it, or correct application", basic=False).json()
+    if status in ("FAILED", "STOPPED"):
+        raise NotServed(f"deployment {name} is {status}")
+    if status != "OK":
+        raise NotTold(f"it has no deployment {name}", "deploy it, or correct application", tells=True)
+    return f"deployment {name} is running"

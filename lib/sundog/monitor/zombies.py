@@ -1,0 +1,30 @@
+"""zombies: how many ended processes has their parent not waited for, and which parent has most?"""
+from collections import Counter
+from typing import Annotated, NamedTuple, Optional
+
+from sundog.monitor.parts.host import output, pids, rated
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.words import Count
+
+TITLE = "zombie processes"
+EXAMPLE = "{type: zombies, warn: 100}"
+EVERY_S, WITHIN_S = 60.0, 20.0
+PS = "/usr/bin/ps"
+
+
+class Params(NamedTuple):
+    warn: Annotated[Count, "a warning from this many on"] = Count("100")
+    bad: Annotated[Optional[Count], "bad from this many on", "never"] = None
+
+
+def ask(p: Params, call: Call) -> str:
+    rows = map(str.split, output(call, PS, "-e", "-o", "s=", "-o", "ppid=").splitlines())
+    parents = [row[1] for row in rows if len(row) == 2 and row[0] == "Z"]
+    if call.zone:
+        inside = set(pids(call))
+        parents = [pid for pid in parents if pid in inside]
+    if not parents:
+        return "no zombies"
+    parent, count = Counter(parents).most_common(1)[0]
+    return rated(call, f"{len(parents)} zombies, {count} of them children of process {parent}", len(parents),
+                 p.warn, p.bad)

@@ -1,0 +1,118 @@
+"""The stored answers of monitors: FOLDER/DAY/GROUP.MONITOR, six bytes an answer, for four weeks and 300 MiB at most.
+
+DAY counts UTC days since 1970. A record has the tenth of a second of that day, the answer, flags, and the duration as a
+half-precision float. Nothing is synced: history is advice, and must not cost the host its disk's time.
+"""
+import contextlib
+import os
+import struct
+import threading
+import time
+from collections import deque
+from typing import Callable, Deque, Dict, Iterator, List, NamedTuple, Tuple
+
+from sundog.monitord.judge import BAD, GOOD, UNSURE
+
+FOLDER = "/var/sundog/answers"
+KEPT_DAYS, MOST_BYTES = 28, 300 << 20
+DAY_S = 86400
+WRITE_EACH_S, PRUNE_EACH_S = 60.0, 3600.0
+#: Answers that wait in memory while the disk hangs; the oldest are dropped.
+MOST_WAITING = 50_000
+#: The long last look; the host was starved; the time ran out; the first look after a start; bad answers did not count.
+PATIENT, STARVED, CUT_OFF, FIRST, EXCUSED = 1, 2, 4, 8, 16
+_ANSWERS = ("", GOOD, UNSURE, BAD)      # zeros that a crash has left are no answer
+_RECORD = struct.Struct("<Ie")
+_LONGEST_S = 60000.0
+#: The verdict falls within so many answers that are not good; they are written at once.
+_DECISIVE = 20
+
+
+class Sample(NamedTuple):
+    """One answer. `at`: when it came."""
+    at: float
+    answer: str
+    took_s: float
+    flags: int = 0
+
+
+class History:
+    """`add` never blocks; `keep` writes, in a thread of its own."""
+
+    def __init__(self, say: Callable[[str], None], folder: str = FOLDER) -> None:
+        self._say, self._folder, self._trouble = say, folder, ""
+        self._waiting: Deque[Tuple[str, Sample]] = deque(maxlen=MOST_WAITING)
+        self._troubled: Dict[str, int] = {}     # answers in a row that were not good
+        self._urgent = threading.Event()
+
+    def add(self, name: str, sample: Sample) -> None:
+        self._waiting.append((name, sample))
+        before = self._troubled.get(name, 0)
+        count = self._troubled[name] = 0 if sample.answer == GOOD else before + 1
+        if sample.flags & FIRST or (count != before and count <= _DECISIVE):
+            self._urgent.set()          # the host may be reset before the minute is over
+
+    def keep(self) -> None:
+        prune_at = 0.0
+        while True:
+            self._urgent.wait(WRITE_EACH_S)
+            self._urgent.clear()
+            if time.monotonic() >= prune_at:
+                prune_at = time.monotonic() + PRUNE_EACH_S
+                prune(self._folder, time.time())
+            self.write()
+            time.sleep(1.0)
+
+    def write(self) -> None:
+        files: Dict[str, List[bytes]] = {}
+        for _ in range(len(self._waiting)):
+            name, one = self._waiting.popleft()
+            day, tenths = divmod(int(one.at * 10), DAY_S * 10)
+            files.setdefault(os.path.join(self._folder, str(day), name), []).append(
+                _RECORD.pack(tenths << 12 | one.flags << 2 | _ANSWERS.index(one.answer), min(one.took_s, _LONGEST_S)))
+        trouble = ""
+        for path, records in files.items():
+            try:
+                os.makedirs(os.path.dirname(path), 0o700, exist_ok=True)
+                with open(path, "ab") as file:
+                    if file.tell() % _RECORD.size:      # a full disk has cut a record short
+                        file.truncate(file.tell() - file.tell() % _RECORD.size)
+                    file.write(b"".join(records))
+            except OSError as error:
+                trouble = f"answers cannot be stored in {self._folder}: {error.strerror}"
+        if trouble and trouble != self._trouble:
+            self._say(trouble)
+        self._trouble = trouble
+
+
+def _days(folder: str) -> List[int]:
+    try:
+        return sorted(int(name) for name in os.listdir(folder) if name.isdecimal())
+    except OSError:
+        return []
+
+
+def prune(folder: str, now: float, most_bytes: int = MOST_BYTES) -> None:
+    """Remove whole days: those that are too old, and the oldest of those that do not fit."""
+    size = 0
+    for day in reversed(_days(folder)):
+        with contextlib.suppress(OSError):
+            files = list(os.scandir(os.path.join(folder, str(day))))
+            size += sum(file.stat().st_size for file in files)
+            if day < now // DAY_S - KEPT_DAYS or size > most_bytes:
+                for file in files:
+                    os.unlink(file)
+                os.rmdir(os.path.join(folder, str(day)))
+
+
+def read(folder: str, name: str, since: float) -> Iterator[Sample]:
+    """A monitor's answers in the order in which they came."""
+    for day in _days(folder):
+        raw = b""
+        if day >= since // DAY_S:
+            with contextlib.suppress(FileNotFoundError), open(os.path.join(folder, str(day), name), "rb") as file:
+                raw = file.read()
+        for word, took_s in _RECORD.iter_unpack(raw[:len(raw) - len(raw) % _RECORD.size]):
+            at = day * DAY_S + (word >> 12) / 10
+            if word & 3 and at >= since and 0 <= took_s <= _LONGEST_S:
+                yield Sample(at, _ANSWERS[word & 3], took_s, word >> 2 & 0x3FF)

@@ -1,0 +1,83 @@
+"""Is a resource well? Pure: what was judged before and what a look has found come in, the new judgement goes out.
+
+A look finds it good, bad, or could not tell. *Bad* counts when a second look at once finds the same. *Could not tell*
+counts when that has been so three times in a row and another way to look finds it bad: load is no failure. Nothing that
+a monitor saw which had no processor itself speaks against a resource. Durations are seconds.
+"""
+from typing import NamedTuple
+
+GOOD, BAD, UNSURE = "good", "bad", "unknown"
+UNSEEN = ""
+#: How a look is made: by the type's probe; the same again, to confirm it; by the type's second_look.
+PROBE, CONFIRM, SECOND = "probe", "confirm", "second"
+WAIT = ""
+
+UNSURE_TIMES = 3
+DAY_S = 86400.0
+#: A look that takes more than this part of its time tells that one day it will take too long.
+NEAR = 0.7
+
+
+class Look(NamedTuple):
+    """What one look has found. `starved`: the monitor, or its host, stood still meanwhile.
+
+    `settles_s`: so long after its start it may yet be about to come up.
+    """
+    answer: str
+    said: str = ""
+    cure: str = "restart"
+    warning: str = ""
+    starved: bool = False
+    settles_s: float = 0.0
+
+
+class Judgement(NamedTuple):
+    """`then`: the look that has to follow at once, or WAIT. `unsure`: so many looks in a row could not tell.
+
+    `bad`: so many have found it bad, and more are to confirm that.
+    """
+    state: str = UNSEEN
+    said: str = ""
+    cure: str = "restart"
+    warning: str = ""
+    unsure: int = 0
+    then: str = WAIT
+    bad: int = 0
+
+
+def judged(before: Judgement, how: str, look: Look, tries: int = 2) -> Judgement:
+    """What is to be thought of a resource after one more look. `tries`: so many in a row make it ill."""
+    if look.answer == GOOD and how != SECOND:
+        return Judgement(GOOD, look.said, warning=look.warning)
+    if look.starved:
+        return before._replace(then=WAIT)
+    if look.answer == BAD:
+        bad = max(before.bad, 1) + 1 if how == CONFIRM else 1
+        if how != SECOND and before.state != BAD and bad < tries:
+            return before._replace(then=CONFIRM, bad=bad)
+        return Judgement(BAD, look.said, look.cure, look.warning)
+    if how == SECOND:
+        return before._replace(then=WAIT)
+    unsure = before.unsure + 1
+    then = SECOND if unsure >= UNSURE_TIMES and before.state != BAD else WAIT
+    if before.state == BAD:
+        return before._replace(unsure=unsure, then=then)
+    return Judgement(UNSURE, look.said, warning=look.warning, unsure=unsure, then=then)
+
+
+class Slowest(NamedTuple):
+    """The slowest answer, and when it came. It counts for a day."""
+    since: float = 0.0
+    took_s: float = 0.0
+
+
+def slowest(before: Slowest, now: float, took_s: float) -> Slowest:
+    return before if before.took_s >= took_s and now < before.since + DAY_S else Slowest(now, took_s)
+
+
+def nearly_late(of_the_day: Slowest, within_s: float, key: str = "watch.within") -> str:
+    """What an operator should know before looks begin to fail; "" is nothing."""
+    if of_the_day.took_s < NEAR * within_s:
+        return ""
+    return (f"a look at it has taken {of_the_day.took_s:.1f} s today, and may take {within_s:g} s: see what keeps it, "
+            f"or raise its {key}")

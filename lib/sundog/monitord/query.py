@@ -1,0 +1,38 @@
+"""Work that the coordinator hands to a process: reading stored answers, and trying a monitor once.
+
+Weeks of answers take seconds to read, and the coordinator has heartbeats to send.
+"""
+import time
+from typing import Any, Dict, List, Mapping, Tuple
+
+from sundog.monitord import history, replay
+
+Plain = Dict[str, Any]
+#: A host reports its latest failures only.
+MOST_FAILURES = 1000
+
+
+def answers(folder: str, name: str, since_s: float, step_s: int) -> Plain:
+    return {"points": replay.points(history.read(folder, name, time.time() - since_s), step_s)}
+
+
+def replayed(folder: str, name: str, since_s: float, settings: List[Tuple[float, int]]) -> Plain:
+    replays = [replay.Replay(*one) for one in settings]
+    count, first, slowest_s = 0, None, 0.0
+    for sample in history.read(folder, name, time.time() - since_s):
+        count, first = count + 1, first or sample.at
+        if sample.answer == "good":
+            slowest_s = max(slowest_s, sample.took_s)
+        for one in replays:
+            one.take(sample)
+    return {"answers": count, "first": first, "slowest_s": round(slowest_s, 4),
+            "failures": [one.failures[-MOST_FAILURES:] for one in replays]}
+
+
+def tried(spec: Mapping[str, Any]) -> Plain:
+    """`spec`: a monitor as the operation `watched` has it."""
+    from sundog.kinds import MONITORS
+    from sundog.monitord.trial import ask_once
+    from sundog.words import made, pairs
+    params = made(MONITORS.module(spec["type"]).Params, pairs([f"{key}={one}" for key, one in spec["params"].items()]))
+    return ask_once(spec["type"], params, spec["within_s"], spec.get("zone", ""))

@@ -1,0 +1,133 @@
+"""The process that looks: one thread keeps the time and judges, each look has its own, so has each conversation."""
+import os
+import queue
+import threading
+import time
+from typing import Any, Callable, Dict
+
+from sundog import version
+from sundog.control.client import CONTROL
+from sundog.monitor.parts.reserve import Reserves
+from sundog.monitord import addresses, coordinator, history
+from sundog.monitord.alerts import Alerts
+from sundog.monitord.answers import Answers
+from sundog.monitord.judge import GOOD, UNSURE, Look
+from sundog.monitord.lateness import Lateness
+from sundog.monitord.look import Looked, look
+from sundog.monitord.watch import Order, Watch
+from sundog.solaris.log import log
+
+TICK_S, TIMINGS_EACH_S = 1.0, 5.0
+#: Messages of the routing socket come in bursts.
+SETTLES_S, AT_MOST_EACH_S = 0.05, 1.0
+STACK_BYTES = 512 * 1024
+
+
+def say(text: str) -> None:
+    """A line for the SMF log."""
+    log(f"sundog-monitord: {text}")
+
+
+def installed() -> str:
+    """What tells the version on this host's disk; this process may be of an earlier one."""
+    try:
+        with open(version.__file__, encoding="utf-8") as file:
+            return file.read()
+    except OSError:
+        return ""
+
+
+class Rounds:
+    """`sign`: where this process tells each second that it lives."""
+
+    def __init__(self, sign: int, control: str = CONTROL, route: str = addresses.ROUTE,
+                 folder: str = history.FOLDER) -> None:
+        threading.stack_size(STACK_BYTES)
+        self._sign, self._route, self._control = sign, route, control
+        self._events: "queue.SimpleQueue[Callable[[float], None]]" = queue.SimpleQueue()
+        self._answers, self._watch, self._lateness = Answers(), Watch(), Lateness()
+        self._teller, self._alerts = coordinator.Teller(control), Alerts()
+        self._history, self._timings_at = history.History(say, folder), 0.0
+        self._installed, self._is_old = installed(), False
+        self._hurry_at, self._hurried_at = float("inf"), float("-inf")
+        self._reserves = Reserves()
+
+    def go_on(self) -> None:
+        """Until a coordinator of another version starts. Raises BrokenPipeError when nobody wants to know any more."""
+        for work in (self._history.keep, lambda: coordinator.listen(self._control, self._hear, say),
+                     lambda: addresses.listen(lambda: self._events.put(self._addresses_changed), self._route)):
+            threading.Thread(target=work, daemon=True).start()
+        tick_at = time.monotonic()
+        while not self._is_old:
+            now = time.monotonic()
+            if now >= tick_at:
+                os.write(self._sign, b".")
+                self._alerts.look()
+                tick_at = now + TICK_S
+            at = min(tick_at, self._watch.next_at(), self._hurry_at)
+            try:
+                event = self._events.get(timeout=max(at - now, 0.0))
+            except queue.Empty:
+                event = None
+            now = time.monotonic()
+            self._lateness.late(now, now - at)
+            if event is not None:
+                event(now)
+            self._pass_time(now)
+
+    def _pass_time(self, now: float) -> None:
+        if now >= self._hurry_at:
+            self._hurry_at, self._hurried_at = float("inf"), now
+            self._watch.hurry(now, "floating-ip")
+            self._teller.tell([{"op": "network"}])
+        self._watch.pass_time(now)
+        for order in self._watch.orders:
+            self._begin(order)
+        self._watch.orders.clear()
+        if self._watch.says:
+            self._teller.tell(self._watch.says)
+            self._watch.says.clear()
+        if self._watch.samples:
+            self._store(now)
+
+    def _store(self, now: float) -> None:
+        for name, sample in self._watch.samples:
+            self._history.add(name, sample._replace(at=time.time()))
+        self._watch.samples.clear()
+        if now >= self._timings_at:
+            self._timings_at = now + TIMINGS_EACH_S
+            self._teller.tell([{"op": "timings", "took": self._watch.timings()}])
+
+    # ---- what happens
+
+    def _hear(self, first: bool, watched: Dict[str, Any]) -> None:
+        def take(now: float) -> None:
+            if first:
+                self._is_old = installed() not in ("", self._installed)
+                self._teller.forget()
+            self._reserves.follow(watched["groups"])
+            self._watch.follow(now, watched["groups"], first)
+        self._events.put(take)
+
+    def _addresses_changed(self, now: float) -> None:
+        if self._hurry_at == float("inf"):
+            self._hurry_at = max(now + SETTLES_S, self._hurried_at + AT_MOST_EACH_S)
+
+    # ---- looks
+
+    def _begin(self, order: Order) -> None:
+        try:
+            threading.Thread(target=self._look, args=(order,), daemon=True).start()
+        except RuntimeError:
+            unable = Looked(Look(UNSURE, "this host has no thread for a look at it", starved=True), order.after, None)
+            self._events.put(lambda now: self._found(order, unable, now))
+
+    def _look(self, order: Order) -> None:
+        looked = look(self._answers, order, self._reserves.of(order.group))
+        self._events.put(lambda now: self._found(order, looked, now))
+
+    def _found(self, order: Order, looked: Looked, now: float) -> None:
+        found = looked.look
+        if (found.answer != GOOD or now - order.at > TICK_S) and self._lateness.starved(order.at, now):
+            found = found._replace(starved=True)
+        self._watch.found(now, order, found, looked.newest, looked.known)

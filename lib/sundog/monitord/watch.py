@@ -1,0 +1,358 @@
+"""Which resource is looked at when, and what the coordinator is told of it. No clock, thread or socket: events come in
+with their time, looks to be made and findings to be told go out. Instants and durations are monotonic seconds.
+
+Looks are spread over time, those of one type made together: they ask the same commands, which then run once for all.
+A look that does not come back is not begun again until it does, so a device that hangs holds up its own resource alone.
+"""
+import heapq
+from binascii import crc32
+from typing import Any, Dict, Iterable, List, Mapping, NamedTuple, Optional, Set, Tuple
+
+from sundog.kinds import RESTART
+from sundog.monitor import PATIENT
+from sundog.monitord import history
+from sundog.monitord.judge import (
+    BAD,
+    CONFIRM,
+    GOOD,
+    PROBE,
+    SECOND,
+    UNSEEN,
+    UNSURE,
+    Judgement,
+    Look,
+    Slowest,
+    judged,
+    nearly_late,
+    slowest,
+)
+from sundog.resource import trait
+
+#: What comes back so long after its time is over has waited for something else than its commands.
+GRACE_S = 3.0
+#: What a restart does not help is still so after this long, or passes by itself, as a link does that is set up anew. So
+#: does a server's no: all its connections may be taken for a moment.
+PASSES_S = 5.0
+#: What a resource is known by, and its disks, are asked again after half of this or more, each in its own turn.
+KNOWN_S = 1200.0
+#: A server that came up within some time before has twice that when it is started again, and this at least.
+COMES_UP_S = 5.0
+LONGEST_TEXT = 500
+NEVER_GOOD = "it has found nothing good since it was configured, and moves nothing before it does"
+
+
+class Spec(NamedTuple):
+    """A resource as the coordinator names it; `params` as they stand in its SMF instance.
+
+    Or a monitor, which needs the resource that it is for, and has `tries` and `start_wait_s`.
+    """
+    type: str
+    params: Mapping[str, str]
+    every_s: float
+    within_s: float
+    needs: Tuple[str, ...]
+    tries: int = 2
+    start_wait_s: Optional[float] = None
+    zone: str = ""
+
+    @property
+    def asks(self) -> Tuple[str, Mapping[str, str], str]:
+        """What it finds out, however often."""
+        return self.type, self.params, self.zone
+
+    @property
+    def is_monitor(self) -> bool:
+        return self.start_wait_s is not None
+
+    @property
+    def asks_alone(self) -> bool:
+        """Its look is its own, and does not share the answers of others'."""
+        return self.is_monitor or bool(trait(self.type, "ASKS_ALONE"))
+
+
+class Order(NamedTuple):
+    """A look to be made now. What a command answered counts if it was begun later than `after`.
+
+    `identify`: what the resource is known by is to be asked anew; `known`: what that was.
+    """
+    group: str
+    resource: str
+    spec: Spec
+    how: str
+    after: float
+    at: float
+    identify: bool
+    known: Mapping[str, str] = {}
+
+
+class Item:
+    """One resource, since its group has come online."""
+
+    def __init__(self, group: str, resource: str, spec: Spec, since: float) -> None:
+        self.group, self.resource, self.spec, self.since = group, resource, spec, since
+        self.judgement, self.slowest = Judgement(), Slowest(since)
+        self.known: Optional[Mapping[str, str]] = None
+        self.known_until = float("-inf")
+        self.took_s: Optional[float] = None     # its last look
+        self.served = False             # since it was started
+        self.on_trial = False           # a monitor that came when all ran: it may itself be wrong until it finds good
+        self.told: Dict[str, Any] = {}
+        self.wake_at = 0.0
+        self.urgent_at = since          # an answer from before that is old
+        self.trouble_at = since         # when the first look began that found it other than good
+        self.bad_at = float("inf")      # since when no look has found it good, and one bad
+        self.good_at = float("-inf")    # when a look found it good last
+        self.confirm_at = float("inf")  # when it is to be looked at whether that has passed
+        self.looked_at = self.sure_at = float("-inf")       # when the last look began; the last that settled it
+
+    def know(self, now: float, known: Mapping[str, str]) -> None:
+        self.known, self.known_until = known, now + KNOWN_S * (1 + _phase(f"{self.group}/{self.resource}")) / 2
+
+    def next_at(self, now: float) -> float:
+        phase_s = _phase(f"{self.group}/{self.resource}" if self.spec.asks_alone else self.spec.type) \
+            * self.spec.every_s
+        gap_s = (phase_s - now) % self.spec.every_s
+        return now + gap_s + (self.spec.every_s if gap_s < 0.01 * self.spec.every_s else 0.0)      # not the same again
+
+
+def _phase(mark: str) -> float:
+    return crc32(mark.encode()) / 2**32
+
+
+class Watched(NamedTuple):
+    """A group that is online here. `run` tells one time that it is from the next with the same epoch."""
+    epoch: int
+    run: int
+    items: Dict[str, Item]
+
+
+class Watch:
+    """`orders`, `says` and `samples` are taken by who makes the looks and speaks with the coordinator."""
+
+    def __init__(self) -> None:
+        self.groups: Dict[str, Watched] = {}
+        self.orders: List[Order] = []
+        self.says: List[Dict[str, Any]] = []
+        self.samples: List[Tuple[str, history.Sample]] = []     # answers of monitors, by GROUP.MONITOR
+        self._out: Dict[Tuple[str, str, bool], Tuple[Item, Order]] = {}
+        self._late: Set[Tuple[str, str, bool]] = set()          # of these: whose time is over
+        self._timers: List[Tuple[float, int, Item]] = []
+        self._count = 0
+        self._came_up: Dict[Tuple[str, str], float] = {}        # resource -> how long that took last, at most
+
+    # ---- the coordinator
+
+    def follow(self, now: float, groups: Mapping[str, Any], first: bool = False) -> None:
+        """What is online here, and to be looked at, from now on. `first`: who says so has been told nothing yet."""
+        before, self.groups = self.groups, {}
+        for name, told in groups.items():
+            old = before.get(name)
+            epoch, run = int(told["epoch"]), int(told.get("run", 0))
+            same = old is not None and old.epoch == epoch and (first or old.run == run)
+            items = old.items if old is not None and same else {}
+            self.groups[name] = Watched(epoch, run, {
+                resource: self._item(now, name, resource, spec(one), items.get(resource), same)
+                for resource, one in {**told["resources"], **told.get("monitors", {})}.items()})
+        if first:
+            self._tell_anew(now)
+
+    def _item(self, now: float, group: str, resource: str, wanted: Spec, known: Optional[Item],
+              runs: bool) -> Item:
+        if known is not None and known.spec.asks == wanted.asks:
+            known.spec = wanted
+            return known
+        item = Item(group, resource, wanted, now)
+        item.on_trial = runs and wanted.is_monitor
+        self._wake(item, item.next_at(now))
+        return item
+
+    def _tell_anew(self, now: float) -> None:
+        """What was well, at once. What was not may have been restarted meanwhile: it is looked at first."""
+        self.says.clear()
+        for group in self.groups.values():
+            for item in group.items.values():
+                item.told = {}
+                if item.judgement.state == GOOD:
+                    self._tell(item, now)
+                elif item.judgement.state != UNSEEN:
+                    item.judgement, item.urgent_at, item.confirm_at = Judgement(), now, float("inf")
+                    self._wake(item, now)
+
+    # ---- time
+
+    def next_at(self) -> float:
+        """When `pass_time` has something to do."""
+        return self._timers[0][0] if self._timers else float("inf")
+
+    def pass_time(self, now: float) -> None:
+        while self._timers and self._timers[0][0] <= now:
+            at, _, item = heapq.heappop(self._timers)
+            if item.wake_at == at and self._lives(item):
+                self._due(item, now, at)
+
+    def hurry(self, now: float, type_name: str) -> None:
+        """The system says that something has changed which all resources of a type may feel."""
+        for group in self.groups.values():
+            for item in group.items.values():
+                if item.spec.type == type_name:
+                    item.urgent_at = now
+                    if (item.group, item.resource, False) not in self._out:
+                        self._wake(item, now)
+
+    def _due(self, item: Item, now: float, at: float) -> None:
+        confirms = now >= item.confirm_at
+        self._wake(item, item.next_at(now) if confirms else min(item.next_at(now), item.confirm_at))
+        key = (item.group, item.resource, False)
+        if key not in self._out:
+            back_s = item.spec.every_s if item.spec.asks_alone else 0.0
+            self._begin(item, CONFIRM if confirms else PROBE, now, max(item.urgent_at, min(at, now) - back_s))
+            return
+        order = self._out[key][1]
+        if now >= order.at + order.spec.within_s + GRACE_S:
+            self._late.add(key)
+            self._judge(item, order, now, Look(UNSURE, "a look at it does not come back"), now)
+
+    def _begin(self, item: Item, how: str, now: float, after: float) -> None:
+        key = (item.group, item.resource, how == SECOND)
+        if key in self._out:
+            return
+        item.looked_at = now
+        order = Order(item.group, item.resource, item.spec, how, after, now, now >= item.known_until, item.known or {})
+        self._out[key] = item, order
+        self.orders.append(order)
+
+    def _wake(self, item: Item, at: float) -> None:
+        self._count += 1
+        item.wake_at = at
+        heapq.heappush(self._timers, (at, self._count, item))
+
+    def _lives(self, item: Item) -> bool:
+        group = self.groups.get(item.group)
+        return group is not None and group.items.get(item.resource) is item
+
+    # ---- what looks have found
+
+    def found(self, now: float, order: Order, look: Look, newest: float, known: Optional[Mapping[str, str]]) -> None:
+        """A look has come back. `newest`: when the last command was begun of those whose answers it used."""
+        key = (order.group, order.resource, order.how == SECOND)
+        item, _ = self._out.pop(key)
+        late = key in self._late
+        self._late.discard(key)
+        if item.spec.is_monitor and self._lives(item):
+            self._record(item, order, now, look)
+        if late or not self._lives(item) or order.how == SECOND and item.good_at > order.at:
+            return                      # its time was over, or what it looked at is, or another look knows better
+        if known is not None:
+            item.know(now, known)
+        # A monitor's long last look shows best how slow its server can be.
+        if look.answer == GOOD and not look.starved and (order.how != SECOND or item.spec.is_monitor):
+            item.slowest = slowest(item.slowest, now, now - order.at)
+        self._judge(item, order, now, look, newest)
+
+    def _record(self, item: Item, order: Order, now: float, look: Look) -> None:
+        took_s, patient = now - order.at, order.how == SECOND
+        limit_s = order.spec.within_s * (PATIENT if patient else 1)
+        excused = not item.served and (item.on_trial or now < item.since + self._settles_s(item, look))
+        flags = {history.PATIENT: patient, history.STARVED: look.starved, history.FIRST: item.took_s is None,
+                 history.CUT_OFF: look.answer != GOOD and took_s >= limit_s, history.EXCUSED: excused}
+        item.took_s = took_s
+        self.samples.append((f"{item.group}.{item.resource}", history.Sample(
+            now, look.answer, took_s, sum(flag for flag, holds in flags.items() if holds))))
+
+    def timings(self) -> Dict[str, str]:
+        """As the operation of that name takes them."""
+        return {f"{item.group}.{item.resource}": f"{item.took_s:.4f} {item.slowest.took_s:.4f}"
+                for group in self.groups.values() for item in group.items.values() if item.took_s is not None}
+
+    def _judge(self, item: Item, order: Order, now: float, look: Look, newest: float) -> None:
+        before = item.judgement
+        if look.answer == BAD:
+            item.bad_at = min(item.bad_at, now)
+        elif look.answer == GOOD and order.how != SECOND:
+            item.bad_at, item.good_at = float("inf"), now
+            if not item.served:
+                item.served, self._came_up[item.group, item.resource] = True, now - item.since
+        if look.answer == BAD and item.on_trial and not item.served:
+            look = look._replace(answer=UNSURE, warning=f"{NEVER_GOOD}: {look.said}")
+        elif look.answer == BAD and not item.served and now < item.since + self._settles_s(item, look):
+            look = look._replace(answer=UNSURE, said=f"it has yet to come up: {look.said}")
+        item.judgement = judged(before, order.how, look, item.spec.tries)
+        if look.answer != GOOD and before.state in (GOOD, UNSEEN) and not before.then:
+            item.trouble_at = order.at
+        passes_at = now + PASSES_S if look.cure != RESTART else \
+            (now if item.spec.is_monitor else item.bad_at) + min(PASSES_S, item.spec.every_s) \
+            if item.spec.asks_alone else now
+        if order.how == CONFIRM:
+            item.confirm_at = float("inf")
+        waits = item.judgement.then == CONFIRM and passes_at > now
+        item.confirm_at = min(item.confirm_at, passes_at) if waits else float("inf")
+        if waits:
+            self._wake(item, min(item.wake_at, item.confirm_at))
+        elif item.judgement.then:
+            self._begin(item, item.judgement.then, now, newest)
+        elif look.answer == GOOD or not look.starved and (item.judgement.state == BAD or order.how == SECOND):
+            item.sure_at = order.at
+        if order.after < item.urgent_at:
+            self._begin(item, PROBE, now, item.urgent_at)
+        for one in self.groups[item.group].items.values():
+            if one is item or one.judgement.state == BAD:
+                self._tell(one, now)
+
+    def _settles_s(self, item: Item, look: Look) -> float:
+        """How long it may take to come up: as its operator says, else as it took before."""
+        if item.spec.start_wait_s is not None:
+            return item.spec.start_wait_s
+        before_s = self._came_up.get((item.group, item.resource))
+        if before_s is None or "timeout" in item.spec.params:
+            return look.settles_s
+        return min(look.settles_s, max(COMES_UP_S, 2 * before_s))
+
+    # ---- what is told
+
+    def _tell(self, item: Item, now: float) -> None:
+        judgement = item.judgement
+        if judgement.state == UNSEEN:
+            return
+        state, said = judgement.state, judgement.said
+        if state == BAD:
+            needed = list(self._needed(item))
+            ill = next((one.resource for one in needed if one.judgement.state == BAD), "")
+            unsure = "" if ill else self._ask_first(item, needed, now)
+            if ill or unsure:
+                state = UNSURE
+                said += f"; {ill}, which it needs, is ill" if ill else f"; is {unsure} well, which it needs?"
+        late = nearly_late(item.slowest, item.spec.within_s, "within" if item.spec.is_monitor else "watch.within")
+        warnings = [text for text in (judgement.warning, late) if text]
+        told = {"op": "found", "group": item.group, "epoch": self.groups[item.group].epoch, "resource": item.resource,
+                "state": state, "said": said[:LONGEST_TEXT], "cure": judgement.cure, "known": dict(item.known or {}),
+                "warning": "; ".join(warnings)[:LONGEST_TEXT]}
+        if told != item.told:
+            item.told = told
+            self.says.append(told)
+
+    def _ask_first(self, item: Item, needed: Iterable[Item], now: float) -> str:
+        """What it needs and is to be looked at before it is called ill itself: the end of a pool ends all on it."""
+        unsure = [one for one in needed if one.sure_at < item.trouble_at]
+        for one in unsure:
+            if one.looked_at < item.trouble_at:
+                self._begin(one, PROBE, now, now)
+        return unsure[0].resource if unsure else ""
+
+    def _needed(self, item: Item) -> Iterable[Item]:
+        """What it needs of what is watched, also by way of others."""
+        items = self.groups[item.group].items
+        names, seen = list(item.spec.needs), set()
+        while names:
+            name = names.pop()
+            if name in items and name not in seen:
+                seen.add(name)
+                names += items[name].spec.needs
+                yield items[name]
+
+
+def spec(told: Mapping[str, Any]) -> Spec:
+    """A resource or a monitor of a line of `watched`."""
+    wait_s = told.get("start_wait_s")
+    return Spec(str(told["type"]), dict(told["params"]), float(told["every_s"]), float(told["within_s"]),
+                tuple(told["needs"]), int(told.get("tries", 2)), None if wait_s is None else float(wait_s),
+                str(told.get("zone", "")))

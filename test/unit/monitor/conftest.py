@@ -1,0 +1,37 @@
+"""What the tests with real servers share."""
+import os
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+from sundog.monitor.parts import inside
+from sundog.monitor.parts.reserve import Reserve
+from unit.monitor.real_servers import running, zlogin
+
+
+@pytest.fixture
+def start():
+    """Starts a real server for this test, and waits until its monitor finds it good."""
+    with ExitStack() as stack:
+        def started(real):
+            if os.geteuid() != 0 or not Path(real.program).exists():
+                pytest.skip(f"needs root and {real.program}")
+            server = stack.enter_context(running(real))
+            server.until()
+            return server
+        yield started
+
+
+@pytest.fixture
+def entered_zone(tmp_path, monkeypatch):
+    """The name of a zone that is this host."""
+    monkeypatch.setattr(inside, "ZLOGIN", zlogin(tmp_path))
+    return "web1"
+
+
+@pytest.fixture
+def reserve():
+    kept = Reserve()
+    yield kept
+    kept.release()

@@ -1,0 +1,52 @@
+"""Levels, the reserved connection and replication, with a real MariaDB. test/bench/servers.py installs it."""
+import pytest
+
+from sundog.kinds import Condition
+from unit.monitor.real_servers import SECRET, SERVERS, expired_certificate, mariadb
+
+pymysql = pytest.importorskip("pymysql")
+GOOD, UNSURE = Condition.ONLINE, Condition.UNKNOWN
+
+
+def as_root(server):
+    return pymysql.connect(unix_socket=f"{server.top}/socket", user="root", autocommit=True, ssl_disabled=True)
+
+
+def with_options(*options):
+    return SERVERS["mysql"]._replace(lay_out=lambda top, port: [*mariadb(top, port), *options])
+
+
+def warns(text):
+    return lambda found: found.condition is GOOD and text in found.warning
+
+
+def test_an_expired_certificate_rights_locks_and_a_full_server_are_no_failure(start, reserve):
+    def with_tls(top, port):
+        file = expired_certificate(top, "mysql")
+        return [*mariadb(top, port), f"--ssl-cert={file}", f"--ssl-key={file}"]
+    server = start(SERVERS["mysql"]._replace(lay_out=with_tls))
+    assert warns("ended on")(server.look(certificate="any"))
+    assert "doesn't exist" in server.look(table="orders").warning
+    with as_root(server) as root:
+        root.query("grant select on shop.* to reader@'127.0.0.1' identified by 'sécret€' with max_user_connections 1")
+        reader = {"user": "reader", "password_file": "sécret€"}
+        assert warns("falls back to level read")(server.look(reserve=reserve, **reader))
+        assert server.look(reserve=reserve, **reader).detail == "it reads, by the reserved connection"
+        assert server.look(again=True, **reader).condition is UNSURE
+        root.query("lock tables shop.sundog_monitor write")
+        assert server.until(lambda found: found.detail.startswith("it says"), within_s=1.0).condition is UNSURE
+
+
+def test_a_replica_that_lags_or_is_disconnected_is_a_warning(start):
+    source, replica = start(with_options("--log-bin=log")), start(with_options("--server-id=2", "--read-only"))
+    assert warns("speaks no TLS")(source.look(certificate="any"))
+    with as_root(source) as first, as_root(replica) as second:
+        for root in first, second:
+            root.query("grant all on *.* to shop@'127.0.0.1'")
+        second.query(f"change master to master_host='127.0.0.1', master_port={source.port}, master_user='shop', "
+                     f"master_password='{SECRET}', master_delay=600")
+        replica.until(warns("this replica is not connected; it is read-only"))
+        source.until(warns("0 of 1 replicas are connected"), replicas="1")
+        second.query("start slave")
+        source.until(lambda found: not found.warning, replicas="1")
+        replica.until(warns("this replica is more than 500ms behind"), lag="500ms")

@@ -1,0 +1,171 @@
+"""Servers that Debian does not package, played by small ones: Oracle's listener, application servers; bad input."""
+import json
+import re
+from hashlib import md5
+
+import pytest
+
+from sundog.config.load import examine
+from sundog.errors import SundogError
+from sundog.kinds import MONITORS, Condition
+from sundog.monitor import ask
+from sundog.monitor.odbc import Source
+from sundog.monitor.parts.rpc import packed
+from sundog.monitor.parts.sql.words import Table
+from sundog.monitor.parts.talk import Call
+from sundog.resource import parameters
+from sundog.words import made
+from unit.talkers import free_port, goes_on_for_ever, keeps_silent, page, server
+from unit.two_nodes import TWO
+
+GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+
+
+@pytest.fixture
+def look(tmp_path):
+    file = tmp_path / "password"
+    file.write_text("secret")
+    file.chmod(0o600)
+
+    def looked(name, port, within_s=30.0, again=False, zone="", **params):
+        kind = MONITORS.module(name)
+        for package in getattr(kind, "NEEDS", ()):
+            pytest.importorskip(package)
+        given = {"url": f"http://127.0.0.1:{port}", "port": str(port), "user": "shop", "password_file": str(file),
+                 "service": "shop", "source": "Driver=PostgreSQL Unicode;Server=@HOST@;Port=@PORT@;CommLog=0", **params}
+        return ask(name, made(kind.Params, {key: given[key] for key in kind.Params._fields if key in given}),
+                   within_s, again, zone)
+    return looked
+
+
+def listener_refuses(number):
+    """A TNS packet of type REFUSE."""
+    text = f"(DESCRIPTION=(TMP=)(ERR={number})(ERROR_STACK=(ERROR=(CODE={number})(EMFI=4))))".encode()
+
+    def act(line):
+        line.recv(4096)
+        line.sendall((len(text) + 12).to_bytes(2, "big") + b"\0\0\4\0\0\0\x22\0" + len(text).to_bytes(2, "big") + text)
+        keeps_silent(line)
+    return act
+
+
+@pytest.mark.parametrize(("number", "condition"), [(12514, BAD), (12516, UNSURE), (12528, UNSURE)])
+def test_oracle_without_its_instance_is_bad_but_not_when_full_or_starting(look, entered_zone, number, condition):
+    with server(listener_refuses(number)) as port:
+        found = look("oracle", port, zone=entered_zone)
+    assert found.condition is condition and f"ORA-{number}" in found.detail and not found.warning, found
+
+
+def test_oracle_without_a_listener_is_bad(look):
+    assert look("oracle", free_port()).condition is BAD
+
+
+def pages(*answers):
+    """One for each request; what is not bytes is sent as JSON."""
+    left = list(answers)
+
+    def act(line):
+        line.recv(4096)
+        answer = left.pop(0)
+        line.sendall(answer if isinstance(answer, bytes) else page(json.dumps(answer).encode()))
+    return act
+
+
+LISTED = page(b"OK - Listed applications\r\n/shop:stopped:0:shop##1\r\n/shop:running:2:shop##2\r\n/old:stopped:0:old")
+DOWN = page(b'{"status": "DOWN"}', "503 Service Unavailable")
+
+
+@pytest.mark.parametrize(("name", "answers", "params", "condition", "text"), [
+    ("tomcat", [LISTED], {"application": "shop"}, GOOD, "/shop is running"),
+    ("tomcat", [LISTED], {"application": "/old"}, BAD, "/old is stopped"),
+    ("tomcat", [LISTED], {"application": "/shpo"}, UNSURE, "no application /shpo"),
+    ("tomcat", [LISTED], {}, GOOD, "'/old' is stopped"),
+    ("wildfly", ["starting"], {}, UNSURE, "starting"),
+    ("wildfly", ["reload-required", "OK"], {"application": "shop.war"}, GOOD, "reload-required"),
+    ("wildfly", ["running", "FAILED"], {"application": "shop.war"}, BAD, "shop.war is FAILED"),
+    ("weblogic", [{"state": "RUNNING", "healthState": {"state": "overloaded"}}], {}, GOOD, "overloaded"),
+    ("weblogic", [{"state": "RUNNING", "healthState": {"state": "failed"}}], {}, BAD, "failed"),
+    ("weblogic", [{"state": "ADMIN", "healthState": {"state": "ok"}}], {}, UNSURE, "resume it"),
+    ("websphere", [{"status": "UP"}], {}, GOOD, "UP"),
+    ("websphere", [DOWN, {"status": "UP"}], {}, UNSURE, "not ready"),
+    ("websphere", [DOWN, DOWN], {}, BAD, "DOWN"),
+    ("websphere", [page(b"<h1>Snoop Servlet</h1>")], {"edition": "traditional"}, GOOD, "snoop")])
+def test_a_status_page_is_understood(look, name, answers, params, condition, text):
+    with server(pages(*answers)) as port:
+        found = look(name, port, **params)
+    assert found.condition is condition and text in str(found), found
+
+
+@pytest.mark.parametrize("name", ["tomcat", "wildfly", "weblogic", "websphere"])
+def test_a_page_that_is_absent_closed_or_another_is_a_warning(look, name):
+    for answer in page(b"", "404 Not Found"), page(b"", "401 Unauthorized"), page(b"[" * 300_000), [1], {"state": 1}:
+        with server(pages(answer, answer)) as port:
+            found = look(name, port, again=True)
+        assert found.condition is UNSURE and found.warning, found
+
+
+def test_a_digest_login_never_sends_the_password(look):
+    heard = []
+
+    def act(line):
+        heard.append(line.recv(4096).decode())
+        line.sendall(page(b'"running"') if len(heard) > 1 else
+                     page(b"", "401 Unauthorized", 'WWW-Authenticate: Digest realm="R", nonce="N", algorithm=MD5'))
+
+    def digest(text):
+        return md5(text.encode()).hexdigest()
+    with server(act) as port:
+        assert look("wildfly", port).condition is GOOD
+    expected = digest(f"{digest('shop:R:secret')}:N:{digest('GET:' + heard[0].split()[1])}")
+    assert "Authorization" not in heard[0] and re.findall(r'response="(\w+)"', heard[1]) == [expected]
+
+
+def other_protocol(line):
+    line.sendall(b"SSH-2.0-OpenSSH_9.2\r\n")
+    keeps_silent(line)
+
+
+@pytest.mark.parametrize("name", ["postgresql", "mysql", "oracle", "odbc", "nfs", "smb", "ftp", "tomcat"])
+@pytest.mark.parametrize("act", [goes_on_for_ever, other_protocol])
+def test_another_protocol_or_an_endless_reply_is_named_and_never_bad(look, name, act):
+    with server(act) as port:
+        found = look(name, port, 10.0, again=True)
+    assert found.condition is UNSURE and found.warning and len(found.detail) < 300, found
+
+
+def test_an_nfs_file_operation_that_hangs_alone_is_bad(look):
+    def only_null_calls(line):
+        request = line.recv(4096)
+        if request[24:28] == packed(0):
+            line.sendall(packed(0x80000018) + request[4:8] + packed(1, 0, 0, 0, 0))
+        keeps_silent(line)
+    with server(only_null_calls) as port:
+        assert look("nfs", port).condition is GOOD
+        founds = (look("nfs", port, within_s, again=True, share="/export") for within_s in (0.05, 0.5, 3))
+        assert any(found.condition is BAD and found.detail.startswith("/export at") for found in founds)
+
+
+def test_a_server_whose_first_answers_took_most_of_the_time_is_slow_and_not_silent():
+    now = [0.0]
+    call = Call(30.0, clock=lambda: now[0])
+    for now[0], silent in ((1.0, True), (20.0, False)):
+        call.progress()
+        assert call.late("mountd", heard=False).silent is silent
+
+
+@pytest.mark.parametrize(("kind", "text"), [(Table, "orders; drop table orders"), (Table, "orders\n"), (Table, ""),
+                                            (Source, "DSN=shop; Pwd = secret")])
+def test_sql_in_a_table_name_and_a_password_in_a_source_are_refused(kind, text):
+    with pytest.raises(SundogError) as refused:
+        kind.parse(text)
+    assert "secret" not in str(refused.value)
+
+
+@pytest.mark.parametrize(("keys", "named"), [
+    ("odbc, source: shop, zone: db1", "needs @HOST@"), ("odbc, source: shop, port: 5000", "need each other"),
+    ("nfs, level: write", "level write needs"), ("smb, share: files", "'share' needs 'user'"),
+    ("ftp, directory: /pub", "'directory' needs 'user'")])
+def test_a_key_that_would_have_no_effect_is_refused(keys, named):
+    text = TWO + ("groups: {db: {nodes: [n1, n2], resources: {server: {type: exec, start: /opt/db}}, "
+                  "monitors: {it: {type: " + keys + "}}}}")
+    assert named in str(examine(text, name="c.yaml", types=parameters(), fetch=lambda name: ""))

@@ -1,0 +1,127 @@
+"""Monitors of shared files, processes, services, and by a command of the operator's own."""
+from typing import Any, List
+
+import pytest
+
+from sundog.kinds import MONITORS, Condition, State
+from sundog.monitor import ask
+from sundog.monitor.parts import talk
+from sundog.solaris.run import Done
+from sundog.words import made
+from unit.talkers import Act, goes_on_for_ever, says, server
+
+GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+
+
+def look(type_name: str, zone: str = "", within_s: float = 10.0, **params: str) -> State:
+    return ask(type_name, made(MONITORS.module(type_name).Params, params), within_s, zone=zone)
+
+
+def rpc(*words: int) -> Act:
+    """Answers a call with these, after its own mark."""
+    def act(line: Any) -> None:
+        mark = line.recv(1000)[4:8]
+        reply = mark + b"".join(word.to_bytes(4, "big") for word in words)
+        line.sendall((0x80000000 | len(reply)).to_bytes(4, "big") + reply)
+    return act
+
+
+@pytest.mark.parametrize(("act", "condition", "said"), [
+    (rpc(1, 0, 0, 0, 0), GOOD, "nfsd answers"), (rpc(1, 0, 0, 0, 2, 3, 3), BAD, "nfsd does not serve version 4"),
+    (rpc(1, 1, 0, 2, 2), BAD, "nfsd does not serve"), (rpc(0), UNSURE, "it does not speak RPC"),
+    (says(b"SSH-2.0-x\r\n"), UNSURE, "it does not speak RPC: it says 'SSH-2.0-x'"),
+    (goes_on_for_ever, UNSURE, "it does not speak RPC")])
+def test_a_server_of_files_answers_the_call_that_does_nothing(act: Act, condition: Condition, said: str) -> None:
+    with server(act) as port:
+        found = look("nfs", port=str(port))
+    assert found.condition is condition and said in found.detail, found
+
+
+AGREES = b"\0\0\0\x80\xfeSMB" + bytes(64) + b"\x02\x03" + bytes(58)
+
+
+@pytest.mark.parametrize(("reply", "condition", "said"), [
+    (AGREES, GOOD, "it speaks SMB 3.0.2"),
+    (AGREES[:12] + b"\xbb\0\0\xc0" + AGREES[16:], GOOD, "only newer than 3.0.2"),
+    (AGREES[:12] + b"\x05\2\0\xc0" + AGREES[16:], BAD, "it answers status 0xc0000205"),
+    (AGREES.replace(b"\xfeSMB", b"\xffSMB"), UNSURE, "it does not speak SMB 2"),
+    (b"SSH-2.0-x\r\n", UNSURE, "it does not speak SMB"), (AGREES[:50], BAD, "hangs up after half an answer")])
+def test_a_server_of_windows_shares_agrees_on_a_protocol(reply: bytes, condition: Condition, said: str) -> None:
+    def act(line: Any) -> None:
+        line.recv(1000)
+        line.sendall(reply)
+    with server(act) as port:
+        found = look("smb", port=str(port))
+    assert found.condition is condition and said in found.detail, found
+
+
+@pytest.mark.parametrize(("command", "condition", "said"), [
+    ("echo; echo all is well", GOOD, "it says 'all is well'"), ("echo no such order; exit 3", BAD, "(status 3)"),
+    ("sleep 5", UNSURE, "did not end within 0.5 s"), ("kill -9 $$", UNSURE, "ended with status -9"),
+    ("exec /no/such/command", UNSURE, "ended with status 127")])
+def test_a_command_of_the_operators_own_tells_by_its_status(
+        command: str, condition: Condition, said: str) -> None:
+    found = look("command", within_s=0.5 if "sleep" in command else 20.0, run=command)
+    assert found.condition is condition and said in found.detail, found
+    assert bool(found.warning) == ("127" in said)
+
+
+class Host:
+    """Answers all commands with one text, and remembers them."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, rc: int, out: str) -> None:
+        self.asked: List[str] = []
+        self.answer = rc, out
+        monkeypatch.setattr(talk, "run", self)
+        monkeypatch.setattr("sundog.monitor.parts.host.run", self)
+        import sundog.solaris.user
+        monkeypatch.setattr(sundog.solaris.user, "run_as", lambda user, argv, **more: self(argv, **more))
+
+    def __call__(self, argv: Any, **_: Any) -> Done:
+        self.asked.append(" ".join(argv))
+        return Done(tuple(argv), self.answer[0], self.answer[1], "", False, 0.0)
+
+
+@pytest.mark.parametrize(("rc", "out", "condition", "said"), [
+    (0, "12\n13\n", GOOD, "2 run"), (0, "12\n", BAD, "1 processes httpd run, not 2"), (1, "", BAD, "0 processes"),
+    (2, "", UNSURE, "cannot be counted")])
+def test_processes_are_counted_in_one_zone(
+        rc: int, out: str, condition: Condition, said: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    host = Host(monkeypatch, rc, out)
+    found = look("process", "web1", name="httpd", least="2")
+    assert found.condition is condition and said in found.detail, found
+    look("process", name="my.d")
+    assert host.asked == ["/usr/bin/pgrep -x -z web1 httpd", "/usr/bin/pgrep -x -z global my[.]d"]
+
+
+ILL = """svc:/network/http:apache24 (Apache 2.4 HTTP server)
+ State: maintenance since Mon Dec 21 12:00:00 2026
+Reason: Restarting too quickly.
+   See: http://support.oracle.com/msg/SMF-8000-L5
+Impact: This service is not running.
+
+svc:/system/sundog/resource/exec:web.db (?)
+ State: offline since Mon Dec 21 12:00:00 2026
+"""
+
+
+def test_services_that_smf_has_given_up_are_named_by_the_host_or_the_zone(monkeypatch: pytest.MonkeyPatch) -> None:
+    host = Host(monkeypatch, 0, ILL)
+    found = look("services", "web1")
+    assert (found.condition, found.detail) == (BAD, "svc:/network/http:apache24 is not online")
+    assert look("services", ignore="network/http,").condition is GOOD
+    assert host.asked == ["/usr/sbin/zlogin web1 /usr/bin/svcs -x", "/usr/bin/svcs -x"]
+
+
+def test_a_command_runs_as_its_user_in_the_zone_as_it_stands(monkeypatch: pytest.MonkeyPatch) -> None:
+    host = Host(monkeypatch, 0, "yes\n")
+    assert look("command", "web1", run="/opt/ask 'a b' $HOME", user="app").condition is GOOD
+    assert host.asked == ["/usr/sbin/zlogin -l app web1 /bin/sh -c '/opt/ask '\"'\"'a b'\"'\"' $HOME'"]
+
+
+def test_a_zone_that_lets_nobody_in_says_nothing_of_what_runs_there(monkeypatch: pytest.MonkeyPatch) -> None:
+    def run(argv: Any, **_: Any) -> Done:
+        return Done(tuple(argv), 1, "", "zlogin: login allowed only to running zones (web1 is 'ready').\n", False, 0.0)
+    monkeypatch.setattr(talk, "run", run)
+    found = look("command", "web1", run="/opt/ask")
+    assert found.condition is UNSURE and "zone web1 cannot be entered" in found.detail

@@ -1,0 +1,125 @@
+"""Monitors ask small servers on loopback: good, bad, or could not tell, within their time and a few bytes."""
+import os
+import time
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from sundog.kinds import MONITORS, Condition, State
+from sundog.link.tcp.certificate import certificate
+from sundog.monitor import ask
+from sundog.words import made
+from unit.talkers import (
+    Act,
+    answers,
+    free_port,
+    goes_on_for_ever,
+    hangs_up,
+    keeps_silent,
+    page,
+    says,
+    server,
+)
+
+CHUNKED = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nWel\r\n4\r\ncome\r\n0\r\n\r\n"
+GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+
+
+def look(type_name: str, port: int, within_s: float = 10.0, again: bool = False, **params: str) -> State:
+    given = {"url": f"http://127.0.0.1:{port}/"} if type_name == "http" else {"port": str(port)}
+    return ask(type_name, made(MONITORS.module(type_name).Params, {**given, **params}), within_s, again)
+
+
+@pytest.mark.parametrize(("act", "params", "condition", "said"), [
+    (says(b"+PONG\r\n"), {"expect": "PONG"}, GOOD, "'+PONG'"),
+    (says(b"+PO"), {"expect": "PO"}, GOOD, "'+PO'"),                        # half a line may be enough
+    (says(b"-LOADING\r\n"), {"expect": "PONG"}, BAD, "only '-LOADING', without 'PONG'"),
+    (hangs_up, {"say": "PING", "expect": "PONG"}, BAD, "hangs up after saying nothing"),
+    (goes_on_for_ever, {"expect": "PONG"}, UNSURE, "not in the first 256 KiB"),
+])
+def test_a_server_says_what_it_should(act: Act, params: Any, condition: Condition, said: str) -> None:
+    with server(act) as port:
+        if act is not hangs_up and "say" not in params:
+            params = {**params, "say": "PING"}
+        found = look("tcp", port, **params)
+    assert found.condition is condition and said in found.detail
+
+
+@pytest.mark.parametrize(("text", "params", "condition", "said"), [
+    (page(b"Welcome to the shop"), {"expect": "Welcome * shop"}, GOOD, "status 200 OK"),
+    (page(b"", "302 Found"), {}, GOOD, "status 302"),
+    (page(b"", "503 Service Unavailable"), {}, BAD, "it answers status 503 Service Unavailable"),
+    (page(b"", "503 Service Unavailable"), {"status": "503"}, GOOD, "503"),
+    (page(b""), {"status": "204"}, BAD, "status 200"),
+    (page(b"It works!"), {"expect": "Welcome"}, BAD, "the page is without 'Welcome'"),
+    (page(b"x" * 300_000), {"expect": "Welcome"}, UNSURE, "first 256 KiB"),
+    (page(b"", "401 Unauthorized"), {}, UNSURE, "status 401"),
+    (CHUNKED, {"expect": "Welcome"}, GOOD, "200"),
+    (CHUNKED[:-20], {"expect": "Welcome"}, BAD, "in the middle of the page"),
+    (b"HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\nWel", {"expect": "Welcome"}, BAD, "without 'Welcome'"),
+    (b"SSH-2.0-OpenSSH_9.2\r\n", {}, UNSURE, "does not speak HTTP: it says 'SSH-2.0-OpenSSH_9.2'"),
+    (b"HTTP/1.1 200 OK\r\n" + b"X: y\r\n" * 5000 + b"\r\n", {}, UNSURE, "does not speak HTTP"),
+    (b"", {}, BAD, "hangs up without an answer"),
+])
+def test_a_page_is_served(text: bytes, params: Any, condition: Condition, said: str) -> None:
+    with server(answers(text)) as port:
+        found = look("http", port, **params)
+    assert found.condition is condition and said in found.detail
+
+
+@pytest.mark.parametrize("type_name", ["http", "tcp"])
+def test_where_nobody_listens_that_is_bad(type_name: str) -> None:
+    found = look(type_name, free_port())
+    assert found.condition is BAD and "nobody listens at 127.0.0.1:" in found.detail
+
+
+def test_silence_cannot_be_told_until_it_lasts_many_times_as_long() -> None:
+    with server(keeps_silent) as port:
+        began_at = time.monotonic()
+        assert look("http", port, 0.1).condition is UNSURE
+        assert time.monotonic() - began_at < 1.0
+        found = look("http", port, 0.1, again=True)
+        assert found.condition is BAD and "says nothing within 0.6 s" in found.detail
+
+
+def test_who_has_begun_to_answer_is_slow_and_not_ill() -> None:
+    def begins(line: Any) -> None:
+        line.sendall(b"HTTP/1.1 200 OK\r\n")
+        keeps_silent(line)
+    with server(begins) as port:
+        assert look("http", port, 0.1, again=True).condition is UNSURE
+
+
+def test_a_certificate_that_ends_soon_or_is_not_trusted_is_a_warning() -> None:
+    with server(answers(page(b"")), certificate().context) as port:
+        url = {"url": f"https://127.0.0.1:{port}/"}
+        found = look("http", port, **url)
+        assert found.condition is GOOD and "ends on 20" in found.warning and "trusted" not in found.warning
+        found = look("http", port, certificate="trusted", **url)
+        assert found.condition is GOOD and "not trusted: self" in found.warning and "ends on" in found.warning
+    with server(answers(page(b""))) as port:
+        found = look("http", port, 0.2, url=f"https://127.0.0.1:{port}/")
+        assert found.condition is not GOOD
+
+
+def test_a_password_comes_from_a_file_that_is_the_hosts_own(tmp_path: Path) -> None:
+    heard = []
+
+    def login(line: Any) -> None:
+        heard.append(line.recv(4096))
+        line.sendall(page(b""))
+    file = tmp_path / "password"
+    file.write_bytes("\ufeffsécret\r\n".encode())
+    with server(login) as port:
+        os.chmod(file, 0o644)
+        found = look("http", port, user="shop", password_file=str(file))
+        assert found.condition is UNSURE and "chmod 600" in found.warning
+        os.chmod(file, 0o600)
+        assert look("http", port, user="shop", password_file=str(file)).condition is GOOD
+    assert any(b"Authorization: Basic c2hvcDpzw6ljcmV0\r\n" in one for one in heard)
+
+
+def test_a_name_that_nobody_knows_makes_nothing_ill() -> None:
+    found = look("tcp", 80, host="no-such-host.invalid")
+    assert found.condition is UNSURE and "has no address" in found.detail

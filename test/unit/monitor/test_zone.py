@@ -1,0 +1,64 @@
+"""Monitors ask from inside a zone: here the zlogin of a zone that is this host."""
+import os
+import socket
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from sundog.kinds import MONITORS, Condition, State
+from sundog.monitor import ask
+from sundog.monitor.parts import inside
+from sundog.words import made
+from unit.talkers import Act, answers, free_port, hangs_up, keeps_silent, page, server
+
+GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+
+
+@pytest.fixture(autouse=True)
+def zlogin(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    file = tmp_path / "zlogin"
+    file.write_text("#!/bin/sh\n[ $1 = web1 ] || { echo \"zlogin: zone '$1' unknown\" >&2; exit 1; }\nshift\n$*\n")
+    file.chmod(0o755)
+    monkeypatch.setattr(inside, "ZLOGIN", str(file))
+    return file
+
+
+def look(port: int, zone: str = "web1", within_s: float = 5.0, **params: str) -> State:
+    given = {"url": f"http://127.0.0.1:{port}/", **params}
+    return ask("http", made(MONITORS.module("http").Params, given), within_s, zone=zone)
+
+
+def children() -> int:
+    found = Path(f"/proc/self/task/{os.getpid()}/children").read_text().split()
+    return len(found)
+
+
+@pytest.mark.parametrize(("act", "condition", "said"), [
+    (answers(page(b"x" * 200_000 + bytes(range(256)) + b"Welcome")), GOOD, "status 200 OK"),
+    (hangs_up, BAD, "in zone web1 hangs up without an answer"), (keeps_silent, UNSURE, "says nothing within 0.5 s")])
+def test_a_server_in_a_zone_is_asked_there_and_nothing_stays_behind(act: Act, condition: Condition, said: str) -> None:
+    before = children()
+    with server(act) as port:
+        found = look(port, within_s=0.5 if act is keeps_silent else 5.0, expect="Welcome")
+        assert children() == before
+    assert found.condition is condition and said in found.detail, found
+
+
+def test_where_nobody_listens_in_the_zone_that_is_bad_and_a_zone_that_is_away_is_not() -> None:
+    found = look(free_port())
+    assert found.condition is BAD and "nobody listens at 127.0.0.1:" in found.detail
+    found = look(80, "web2")
+    assert found.condition is UNSURE and "zone 'web2' unknown" in found.detail
+
+
+def test_a_name_server_in_a_zone_is_asked_too() -> None:
+    def answer(line: Any) -> None:
+        asked, client = line.recvfrom(1000)
+        line.sendto(asked[:2] + b"\x81\x80\0\1" + bytes(6) + asked[12:], client)
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as line:
+        line.bind(("127.0.0.1", 0))
+        import threading
+        threading.Thread(target=answer, args=(line,), daemon=True).start()
+        params = made(MONITORS.module("dns").Params, {"name": "x", "port": str(line.getsockname()[1])})
+        assert ask("dns", params, 5.0, zone="web1").condition is GOOD

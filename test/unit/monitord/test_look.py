@@ -1,0 +1,128 @@
+"""Looks by the modules of the types, and answers that they share."""
+import threading
+import time
+from pathlib import Path
+from typing import Any, List, Sequence
+
+import pytest
+
+from sundog.errors import SundogError
+from sundog.kinds import Condition, State
+from sundog.monitord.answers import Answers
+from sundog.monitord.judge import BAD, GOOD, PROBE, SECOND, UNSURE
+from sundog.monitord.look import look
+from sundog.monitord.watch import Order, Spec
+from sundog.resource import exec as exec_
+from sundog.resource import zpool
+from sundog.solaris.run import Done
+from sundog.solaris.storage import pooldisks
+
+
+class Commands:
+    """Answers all with one text after a while, and counts."""
+
+    def __init__(self, out: str = "", timed_out: bool = False) -> None:
+        self.out, self.timed_out, self.asked = out, timed_out, 0
+        self.limits: List[float] = []
+
+    def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Any = None) -> Done:
+        self.asked += 1
+        self.limits.append(timeout_s)
+        time.sleep(0.02)
+        return Done(tuple(argv), 0, self.out, "", self.timed_out, 0.02)
+
+
+def order(type_name: str = "zpool", how: str = PROBE, within_s: float = 30.0, **params: str) -> Order:
+    return Order("web", "it", Spec(type_name, params, 10.0, within_s, ()), how, 0.0, 0.0, True)
+
+
+def test_all_who_ask_the_same_in_a_round_cost_one_command() -> None:
+    commands = Commands()
+    answers, began_at = Answers(commands), time.monotonic()
+    asking = [threading.Thread(target=answers.ask, args=(["/usr/sbin/ipadm"], began_at, 30.0, None)) for _ in range(50)]
+    for one in asking:
+        one.start()
+    for one in asking:
+        one.join()
+    assert commands.asked == 1
+    _, newest = answers.ask(["/usr/sbin/ipadm"], began_at, 30.0, None)
+    assert commands.asked == 1
+    answers.ask(["/usr/sbin/ipadm"], newest, 30.0, None)              # who confirms wants another answer
+    assert commands.asked == 2
+
+
+def test_a_command_that_cannot_be_asked_is_that_for_all() -> None:
+    def refuse(*_: Any, **__: Any) -> Done:
+        raise SundogError("no process")
+    answers = Answers(refuse)
+    for after in (0.0, 0.0):
+        with pytest.raises(SundogError, match="no process"):
+            answers.ask(["/usr/bin/svcs"], after, 30.0, None)
+
+
+@pytest.mark.parametrize(("state", "answer"), [
+    (State(Condition.ONLINE, "fine"), GOOD), (State(Condition.OFFLINE, "away"), BAD),
+    (State(Condition.FAILED, "broken"), BAD), (State(Condition.UNKNOWN, "moving"), UNSURE)])
+def test_a_look_is_what_the_type_finds(state: State, answer: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(zpool, "probe", lambda host, p: state)
+    monkeypatch.setattr(zpool, "known", lambda host, p: {f"pool {p.pool}": "17"}, raising=False)
+    found = look(Answers(Commands()), order(pool="tank"))
+    assert (found.look.answer, found.look.said) == (answer, state.detail)
+    assert found.known == ({"pool tank": "17"} if answer == GOOD else None)
+
+
+def test_what_the_next_host_needs_is_kept_after_good_looks_and_spoils_none(monkeypatch: pytest.MonkeyPatch) -> None:
+    kept: List[str] = []
+
+    def keep(host: Any, p: Any) -> None:
+        kept.append(p.pool)
+        raise SundogError("the disk is full")
+    monkeypatch.setattr(zpool, "keep", keep, raising=False)
+    for state, answer in ((State(Condition.ONLINE), GOOD), (State(Condition.OFFLINE), BAD)):
+        monkeypatch.setattr(zpool, "probe", lambda host, p, state=state: state)
+        assert look(Answers(Commands()), order(pool="tank")).look.answer == answer
+    assert kept == ["tank"]
+
+
+def test_what_a_command_that_was_killed_has_not_said_speaks_against_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
+    def hasty(host: Any, p: Any) -> State:
+        done = host.run(["/usr/sbin/zpool"], timeout_s=60.0)
+        return State(Condition.ONLINE if done.out else Condition.FAILED, "nothing is listed")
+    monkeypatch.setattr(zpool, "probe", hasty)
+    commands = Commands(timed_out=True)
+    assert look(Answers(commands), order(pool="tank", within_s=5.0)).look.answer == UNSURE
+    assert commands.limits == [5.0]                     # its own time, whatever the type would wait
+
+
+def test_a_look_tells_how_long_a_command_may_take_to_come_up() -> None:
+    def settles_s(**params: str) -> float:
+        return look(Answers(Commands()), order("exec", start="/opt/run &", **params)).look.settles_s
+    assert (settles_s(), settles_s(timeout="5m")) == (60.0, 300.0)
+
+
+def test_a_defect_of_a_type_says_nothing_of_the_resource(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(zpool, "probe", lambda host, p: 1 // 0)
+    found = look(Answers(Commands()), order(pool="tank")).look
+    assert found.answer == UNSURE and "ZeroDivisionError" in found.said
+    assert "do not fit the type" in look(Answers(Commands()), order(pol="tank")).look.said
+
+
+def test_where_there_is_no_other_way_to_look_nothing_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delattr(zpool, "second_look", raising=False)
+    assert look(Answers(Commands()), order(pool="tank", how=SECOND)).look.answer == UNSURE
+
+
+def test_a_pool_that_has_another_guid_is_identified_at_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(pooldisks, "FOLDER", str(tmp_path))
+    commands = Commands("tank\tONLINE\t22\n")
+    for known, found in (("22", None), ("11", {"pool tank": "22"})):
+        again = order(pool="tank")._replace(identify=False, known={"pool tank": known})
+        assert look(Answers(commands), again).known == found
+
+
+def test_a_probe_command_has_the_time_of_the_look(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(exec_, "SHELL", "/bin/sh")
+    began_at = time.monotonic()
+    found = look(Answers(Commands()), order("exec", within_s=0.2, start="true", probe="echo begun; sleep 20")).look
+    assert found.answer == UNSURE and "begun" in found.said
+    assert time.monotonic() - began_at < 5

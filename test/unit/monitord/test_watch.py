@@ -1,0 +1,299 @@
+"""When the monitor looks at what, and what it tells: a world of looks that answer at once, or never."""
+from typing import Any, Callable, Dict, List, Optional, Tuple
+
+from sundog.monitord.judge import BAD, GOOD, PROBE, SECOND, UNSURE, Look
+from sundog.monitord.watch import Order, Watch
+
+Answer = Callable[[Order], Optional[Look]]
+WELL = Look(GOOD, "fine")
+
+
+def resource(type_name: str = "zpool", *needs: str, **more: Any) -> Dict[str, Any]:
+    return {"type": type_name, "params": {}, "every_s": 10.0, "within_s": 30.0, "needs": list(needs), **more}
+
+
+class World:
+    """`answers`: by resource, what a look finds now; None: it does not come back."""
+
+    def __init__(self, **resources: Dict[str, Any]) -> None:
+        self.watch, self.now = Watch(), 1000.0
+        self.resources, self.answers = resources, dict.fromkeys(resources, WELL)
+        self.seconds: Dict[str, Look] = {}
+        self.looks: List[Tuple[float, str, str]] = []
+        self.told: List[Tuple[str, str, str]] = []
+        self.run = 1
+        self.line()
+
+    def line(self, online: bool = True, first: bool = False, epoch: int = 4) -> None:
+        group = {"epoch": epoch, "run": self.run, "resources": self.resources}
+        self.watch.follow(self.now, {"web": group} if online else {}, first)
+        self.settle()
+
+    def settle(self) -> None:
+        while self.watch.orders:
+            order = self.watch.orders.pop(0)
+            self.looks.append((self.now, order.resource, order.how))
+            look = self.seconds.get(order.resource) if order.how == SECOND else None
+            look = look or self.answers[order.resource]
+            if look is not None:
+                self.watch.found(self.now, order, look, self.now, {} if order.identify else None)
+        self.told += [(one["resource"], one["state"], one["said"]) for one in self.watch.says]
+        self.watch.says.clear()
+
+    def pass_s(self, seconds: float) -> None:
+        until = self.now + seconds
+        while self.watch.next_at() <= until:
+            self.now = max(self.now, self.watch.next_at())
+            self.watch.pass_time(self.now)
+            self.settle()
+        self.now = until
+
+    def last(self, name: str) -> Tuple[str, str]:
+        return next((state, said) for resource, state, said in reversed(self.told) if resource == name)
+
+
+def test_each_is_looked_at_in_every_round_and_told_of_once() -> None:
+    world = World(data=resource(), db=resource("exec"))
+    world.pass_s(100)
+    assert [sum(name == one for _, one, _ in world.looks) for name in ("data", "db")] == [10, 10]
+    assert sorted(world.told) == [("data", GOOD, "fine"), ("db", GOOD, "fine")]
+
+
+def test_looks_that_ask_the_same_commands_are_made_together_and_others_spread() -> None:
+    world = World(**{f"ip{n}": resource("floating-ip") for n in range(50)},
+                  **{f"db{n}": resource("exec") for n in range(50)})
+    world.pass_s(10)
+    at = {kind: sorted(when for when, name, _ in world.looks if name.startswith(kind)) for kind in ("ip", "db")}
+    assert at["ip"][-1] - at["ip"][0] < 1e-6
+    in_a_second = max(sum(when <= one < when + 1 for one in at["db"]) for when in at["db"])
+    assert in_a_second < 15
+
+
+def test_what_is_bad_is_told_when_a_second_look_at_once_agrees() -> None:
+    world = World(data=resource())
+    world.pass_s(10)
+    world.answers["data"] = Look(BAD, "not imported")
+    world.pass_s(10)
+    assert [how for _, _, how in world.looks] == ["probe", "probe", "confirm"]
+    assert world.looks[1][0] == world.looks[2][0]
+    assert world.last("data") == (BAD, "not imported")
+
+
+def test_what_no_restart_helps_has_five_seconds_to_pass_however_often_the_system_tells_of_it() -> None:
+    world = World(ip=resource("floating-ip", every_s=60.0))
+    world.pass_s(60)
+    world.told.clear()
+    for lasts_s, told in ((4.0, []), (6.0, [("ip", BAD, "no link")])):
+        world.answers["ip"] = Look(BAD, "no link", "move")
+        for _ in range(2):
+            world.watch.hurry(world.now, "floating-ip")
+            world.pass_s(lasts_s / 2)
+        assert world.told == told
+        world.answers["ip"] = WELL
+        world.watch.hurry(world.now, "floating-ip")
+        world.pass_s(1)
+    assert world.told[1:] == [("ip", GOOD, "fine")]
+
+
+def test_what_a_resource_is_known_by_is_asked_again_in_its_own_turn() -> None:
+    world = World(**{f"data{n}": resource() for n in range(40)})
+    asked: List[float] = []
+    found = world.watch.found
+
+    def note(now: float, order: Order, *more: Any) -> None:
+        asked.extend([now] * order.identify)
+        found(now, order, *more)
+    world.watch.found = note        # type: ignore[method-assign]
+    world.pass_s(1300)
+    later = asked[40:]
+    assert min(later) >= 1600 and len(later) >= 40
+    assert max(later.count(at) for at in later) < 10
+
+
+def test_a_look_that_never_comes_back_is_not_begun_again_and_holds_up_no_other() -> None:
+    world = World(data=resource(), other=resource())
+    world.answers["data"] = None
+    world.pass_s(300)
+    assert [how for _, name, how in world.looks if name == "data"] == [PROBE, SECOND]
+    assert sum(name == "other" for _, name, _ in world.looks) == 30
+    assert world.last("data") == (UNSURE, "a look at it does not come back")
+
+
+def test_a_look_that_comes_back_after_all_is_followed_by_others() -> None:
+    world = World(data=resource())
+    world.answers["data"] = None
+    world.pass_s(60)
+    (_, order), = world.watch._out.values()
+    world.watch.found(world.now, order, WELL, world.now, {})
+    world.answers["data"] = WELL
+    world.pass_s(10)
+    assert world.last("data") == (GOOD, "fine")
+
+
+def test_a_server_whose_connections_are_all_taken_for_a_moment_is_left_alone() -> None:
+    world = World(db=resource("exec"))
+    world.pass_s(20)
+    world.answers["db"] = Look(BAD, "too many clients")
+    while world.looks[-1][0] < 1020:
+        world.pass_s(1)
+    world.pass_s(3)
+    world.answers["db"] = WELL
+    world.pass_s(20)
+    assert {state for _, state, _ in world.told} == {GOOD}
+    world.answers["db"] = Look(BAD, "too many clients")
+    world.pass_s(15.1)
+    assert world.last("db") == (BAD, "too many clients")
+
+
+def test_a_server_has_the_time_of_its_start_to_come_up_and_none_once_it_has_served() -> None:
+    world = World(db=resource("exec"))
+    world.answers["db"] = Look(BAD, "refused", settles_s=60.0)
+    world.seconds["db"] = Look(GOOD, "its processes run", settles_s=60.0)
+    world.pass_s(59)
+    assert {state for _, state, _ in world.told} == {UNSURE} and "yet to come up: refused" in world.last("db")[1]
+    world.pass_s(12)
+    assert world.last("db") == (BAD, "refused")
+    world.run = 2                                       # it was restarted
+    world.line()
+    world.answers["db"] = WELL
+    world.pass_s(11)
+    world.answers["db"] = Look(BAD, "refused", settles_s=60.0)
+    world.pass_s(16)
+    assert world.last("db") == (BAD, "refused")
+
+
+def test_a_server_that_is_started_again_has_twice_the_time_that_it_took_before_or_what_its_operator_says() -> None:
+    for params, found in (({}, BAD), ({"timeout": "1m"}, UNSURE)):
+        world = World(db=resource("exec", every_s=2.0, params=params))
+        world.pass_s(5)
+        world.run, world.answers["db"] = 2, Look(BAD, "refused", settles_s=60.0)
+        world.line()
+        world.pass_s(4)
+        assert world.last("db")[0] == UNSURE
+        world.pass_s(4)
+        assert world.last("db")[0] == found
+
+
+def test_the_end_of_a_pool_is_no_illness_of_what_lies_on_it() -> None:
+    world = World(data=resource("zpool"), zone=resource("zone", "data"), db=resource("exec", "zone"))
+    world.pass_s(10)
+    world.told.clear()
+    world.answers.update(data=Look(BAD, "SUSPENDED", "reset"), zone=Look(BAD, "down"), db=Look(BAD, "refused"))
+    world.pass_s(15)
+    assert [row for row in world.told if row[1] == BAD] == [("data", BAD, "SUSPENDED")]
+    assert world.last("db")[0] == UNSURE and "which it needs, is ill" in world.last("db")[1]
+    world.answers["data"] = WELL
+    world.pass_s(10)
+    assert world.last("zone") == (BAD, "down")
+
+
+def test_what_it_needs_is_looked_at_before_a_resource_is_called_ill() -> None:
+    world = World(data=resource("zpool"), db=resource("exec", "data"))
+    world.pass_s(10)
+    world.answers["db"] = Look(BAD, "refused")
+    world.answers["data"] = None                        # nobody can tell yet
+    world.pass_s(20)
+    assert world.last("db") == (UNSURE, "refused; is data well, which it needs?")
+    world.pass_s(100)
+    assert ("db", BAD, "refused") not in world.told
+    world = World(data=resource("zpool"), db=resource("exec", "data"))
+    world.pass_s(10)
+    world.answers["db"] = Look(BAD, "refused")
+    world.pass_s(16)
+    assert world.last("db") == (BAD, "refused")
+
+
+def test_the_system_itself_hurries_a_look() -> None:
+    world = World(ip=resource("floating-ip"), data=resource())
+    world.pass_s(10)
+    world.answers["ip"] = Look(BAD, "gone")
+    looked = len(world.looks)
+    world.watch.hurry(world.now, "floating-ip")
+    world.pass_s(0)
+    assert [name for _, name, _ in world.looks[looked:]] == ["ip", "ip"]
+    assert world.last("ip") == (BAD, "gone")
+
+
+def test_a_group_that_was_restarted_is_judged_anew() -> None:
+    world = World(data=resource())
+    world.answers["data"] = Look(BAD, "gone")
+    world.pass_s(10)
+    world.line(online=False)
+    looked = len(world.looks)
+    world.pass_s(30)
+    assert len(world.looks) == looked
+    world.told.clear()
+    world.run = 2
+    world.line()
+    world.pass_s(10)
+    assert world.told == [("data", BAD, "gone")]        # though it was said before
+
+
+def test_another_coordinator_is_told_all_anew() -> None:
+    world = World(data=resource(), ip=resource("floating-ip"))
+    world.answers["ip"] = Look(BAD, "gone")
+    world.pass_s(10)
+    world.told.clear()
+    world.answers["ip"] = WELL                          # somebody has mended it while there was no coordinator
+    world.run = 9
+    world.line(first=True)
+    assert world.told == [("data", GOOD, "fine")]
+    world.pass_s(0)
+    assert world.last("ip") == (GOOD, "fine")
+
+
+def test_a_resource_that_answers_late_is_warned_of_before_it_answers_too_late() -> None:
+    world = World(db=resource("exec"))
+    world.answers["db"] = None
+    world.pass_s(10)
+    (_, order), = world.watch._out.values()
+    world.watch.found(order.at + 25, order, WELL, order.at, {})
+    assert "has taken 25.0 s today, and may take 30 s" in world.watch.says[0]["warning"]
+
+
+def test_a_monitor_counts_its_tries_after_its_time_to_start_and_not_while_its_resource_is_ill() -> None:
+    world = World(db=resource("exec"), page=resource("http", "db", tries=3, start_wait_s=30.0, within_s=5.0))
+    world.answers["page"] = Look(BAD, "nobody listens")
+    world.pass_s(29)
+    assert world.last("page") == (UNSURE, "it has yet to come up: nobody listens")
+    world.looks.clear()
+    world.pass_s(25)
+    assert world.last("page") == (BAD, "nobody listens")
+    tries = [at for at, name, _ in world.looks if name == "page"][:3]
+    assert [round(later - at) for at, later in zip(tries, tries[1:])] == [5, 5]
+    world.answers["db"] = Look(BAD, "no process")
+    world.pass_s(20)
+    assert world.last("page") == (UNSURE, "nobody listens; db, which it needs, is ill")
+
+
+def test_who_answers_again_while_a_long_look_waits_is_well() -> None:
+    world = World(page=resource("http", tries=2, start_wait_s=0.0, within_s=5.0))
+    world.pass_s(10)
+    world.answers["page"] = Look(UNSURE, "says nothing")
+    while world.watch.next_at() < float("inf") and not any(order.how == SECOND for order in world.watch.orders):
+        world.now = world.watch.next_at()
+        world.watch.pass_time(world.now)
+        for order in [one for one in world.watch.orders if one.how != SECOND]:
+            world.watch.orders.remove(order)
+            world.watch.found(world.now, order, world.answers["page"], world.now, None)
+    long_look = world.watch.orders.pop()
+    world.answers["page"] = WELL
+    world.pass_s(10)
+    world.watch.found(world.now, long_look, Look(BAD, "not in 30 s either"), world.now, None)
+    world.settle()
+    assert world.last("page")[0] == GOOD
+
+
+def test_a_monitor_that_is_wrong_from_the_beginning_makes_nothing_ill_that_runs() -> None:
+    world = World(db=resource("exec"))
+    world.pass_s(20)
+    world.resources["page"] = resource("http", "db", start_wait_s=30.0, within_s=5.0)
+    world.answers["page"] = Look(BAD, "nobody listens")
+    world.line()
+    world.pass_s(300)
+    assert world.last("page") == (UNSURE, "nobody listens") and world.last("db")[0] == GOOD
+    world.answers["page"] = WELL
+    world.pass_s(20)
+    world.answers["page"] = Look(BAD, "nobody listens")
+    world.pass_s(20)
+    assert world.last("page")[0] == BAD
