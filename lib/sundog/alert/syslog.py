@@ -1,4 +1,7 @@
-"""syslog(3C): each entry of the journal is a line `CODE text` from the program sundog, facility daemon.
+"""syslog: incidents as lines of syslog(3C), for a facility that is sent elsewhere.
+
+And what the coordinator always does: each entry of its journal is a line `CODE text` from the program sundog, facility
+daemon.
 
 syslog(3C) asks syslogd whether it lives, and waits as long as that hangs. Only a thread waits for it, which keeps no
 daemon from ending. Lines that do not fit meanwhile are counted, and that is said when it goes on.
@@ -7,7 +10,10 @@ import contextlib
 import syslog
 import threading
 from collections import deque
-from typing import Callable, Deque, Mapping, Tuple, Union
+from typing import Annotated, Callable, Deque, Mapping, NamedTuple, Tuple, Union
+
+from sundog.alert import Message
+from sundog.config.fields import Word
 
 #: Lines that may wait.
 MOST = 1000
@@ -15,6 +21,24 @@ PRIORITIES = {"info": syslog.LOG_INFO, "notice": syslog.LOG_NOTICE, "warning": s
               "error": syslog.LOG_ERR}
 
 Line = Tuple[int, str]
+TITLE = "syslog"
+EXAMPLE = "{type: syslog, facility: local3}"
+
+
+class Facility(Word):
+    """As syslog.conf(5) names it."""
+    allowed = ("daemon", "user", *(f"local{number}" for number in range(8)))
+
+
+class Params(NamedTuple):
+    facility: Annotated[Facility, "for whom the lines are"] = Facility("daemon")
+
+
+def send(p: Params, message: Message) -> None:
+    """The coordinator logs to `daemon` anyway, each entry of its journal; this is a line for an incident."""
+    facility: int = getattr(syslog, f"LOG_{p.facility.upper()}")
+    syslog.openlog("sundog", 0, facility)
+    syslog.syslog(PRIORITIES[message.severity] | facility, f"INCIDENT {message.incident} {message.headline}")
 
 
 class Syslog:

@@ -85,7 +85,7 @@ def test_a_syslog_that_hangs_holds_up_nobody_and_loses_only_what_exceeds_the_que
 
 
 def test_a_program_ends_though_syslog_hangs() -> None:
-    lib = str(Path(__file__).parents[2] / "lib")
+    lib = str(Path(__file__).parents[3] / "lib")
     subprocess.run([sys.executable, "-c", HANGS], env={**os.environ, "PYTHONPATH": lib}, check=True, timeout=20)
 
 

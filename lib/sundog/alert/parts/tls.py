@@ -1,0 +1,29 @@
+"""Whose certificate a server must show before it is told anything."""
+from typing import Any
+
+from sundog.config.fields import AbsPath, Field
+from sundog.errors import ConfigProblem
+
+
+class Certificate(Field):
+    """Of the server, or who issued it."""
+    kind = "a certificate"
+    example = "trusted, any, or a file: /etc/sundog/mail.pem"
+
+    @classmethod
+    def objection(cls, text: str) -> str:
+        return "" if text in ("trusted", "any") else AbsPath.objection(text)
+
+
+def context(certificate: str) -> Any:
+    """An SSLContext. `trusted`: as this host's clients do. Raises ConfigProblem."""
+    import ssl
+    if certificate == "any":
+        unsure = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        unsure.check_hostname, unsure.verify_mode = False, ssl.CERT_NONE
+        return unsure
+    try:
+        return ssl.create_default_context(cafile=None if certificate == "trusted" else certificate)
+    except OSError as error:            # ssl.SSLError is one
+        raise ConfigProblem(f"certificate file {certificate}: {error.strerror or error}",
+                            "it has to be there on every node, in PEM form") from None

@@ -1,0 +1,94 @@
+"""patlite: a PATLITE signal tower shows the state of the cluster, set by a PNS command over TCP or by HTTP."""
+from typing import Annotated, Any, List, NamedTuple, Optional, Tuple
+
+from sundog.alert import ANSWER_S, Message
+from sundog.config.fields import Word
+from sundog.errors import SundogError
+from sundog.monitor.parts.words import Host, Port
+
+TITLE = "warning light"
+EXAMPLE = "{type: patlite, server: 10.0.0.60}"
+SHOWS_STATE = True
+_OFF, _ON, _FLASH, _KEEP = 0, 1, 2, 9
+_PRODUCTS = {"nh": b"XX", "la6": b"AB", "lr5": b"AB"}
+_ACK, _NAK = b"\x06", b"\x15"
+_SEVERITIES = ("error", "warning", "notice")
+
+
+class Protocol(Word):
+    """How the tower is told."""
+    allowed = ("pns", "http")
+
+
+class Model(Word):
+    """The series: NH, NHL and NH-FV are `nh`."""
+    allowed = tuple(_PRODUCTS)
+
+
+class Lamp(Word):
+    """The tiers, from the top."""
+    allowed = ("red", "amber", "green", "blue", "white", "none")
+
+
+class Buzzer(Word):
+    """When it sounds."""
+    allowed = ("never", "down")
+
+
+class Params(NamedTuple):
+    server: Annotated[Host, "the tower"]
+    protocol: Annotated[Protocol, "how it is told"] = Protocol("pns")
+    port: Annotated[Optional[Port], "its TCP port", "10000; 80 with `http`"] = None
+    model: Annotated[Model, "its series, for `pns`"] = Model("nh")
+    down: Annotated[Lamp, "flashes while a group is down"] = Lamp("red")
+    degraded: Annotated[Lamp, "is lit while all groups serve and a host is missing"] = Lamp("amber")
+    well: Annotated[Lamp, "is lit otherwise"] = Lamp("green")
+    buzzer: Annotated[Buzzer, "when it sounds"] = Buzzer("never")
+
+
+def conflict(keys: Any) -> str:
+    return "a light shows every state, so it takes no when" if "when" in keys else ""
+
+
+def pattern(p: Params, message: Message) -> Tuple[int, ...]:
+    """Five tiers and the buzzer. Those not named are left alone, so that two clusters can share a tower."""
+    tiers: List[int] = []
+    for tier in Lamp.allowed[:-1]:
+        shows = [severity for severity, lamp in zip(_SEVERITIES, (p.down, p.degraded, p.well)) if lamp == tier]
+        lit = message.is_test or message.severity in shows
+        tiers.append(_KEEP if not shows else _OFF if not lit else _FLASH if message.severity == "error" else _ON)
+    return (*tiers, _KEEP if p.buzzer == "never" else _ON if message.severity == "error" else _OFF)
+
+
+def send(p: Params, message: Message) -> None:
+    try:
+        (_by_http if p.protocol == "http" else _by_pns)(p, pattern(p, message))
+    except OSError as error:
+        raise SundogError(f"the light at {p.server} cannot be set: {error.strerror or error}") from None
+
+
+def _by_pns(p: Params, wanted: Tuple[int, ...]) -> None:
+    import socket
+    with socket.create_connection((p.server, int(p.port or 10000)), ANSWER_S) as line:
+        line.sendall(_PRODUCTS[p.model] + b"S\0" + len(wanted).to_bytes(2, "big") + bytes(wanted))
+        answer = line.recv(1)
+    if answer == _NAK:
+        raise SundogError(f"the light at {p.server} refuses the command", f"is its model {p.model}?")
+    if answer != _ACK:
+        raise SundogError(f"{p.server} does not answer as a PATLITE tower", "check its port, and that PNS uses TCP")
+
+
+def _by_http(p: Params, wanted: Tuple[int, ...]) -> None:
+    from http.client import HTTPConnection, HTTPException
+    line = HTTPConnection(p.server, int(p.port or 80), timeout=ANSWER_S)
+    try:
+        line.request("GET", "/api/control?alert=" + "".join(map(str, wanted)))
+        answer = line.getresponse()
+        said = answer.read(100)
+    except HTTPException:
+        raise SundogError(f"{p.server} does not answer by HTTP", "check its port") from None
+    finally:
+        line.close()
+    if answer.status != 200 or b"success" not in said.lower():
+        raise SundogError(f"the light at {p.server} refuses the command: status {answer.status}",
+                          "enable HTTP commands on it", ascii(said.decode("latin-1").strip()))

@@ -1,0 +1,58 @@
+"""webhook: the incident as JSON, by POST. `text` in it is what chat servers show."""
+import json
+from typing import Annotated, Any, NamedTuple, Optional
+
+from sundog.alert import ANSWER_S, Message, Refused
+from sundog.alert.parts.tls import Certificate, context
+from sundog.errors import SundogError
+from sundog.monitor.parts.words import Secret, Url
+
+TITLE = "webhook"
+EXAMPLE = "{type: webhook, url: https://chat.example.com/hooks/sundog, token_file: /etc/sundog/chat}"
+_MOST_BYTES = 4096
+#: What it says of one message: bad request, too large, not understood.
+_OF_THIS = (400, 413, 422)
+
+
+class Params(NamedTuple):
+    url: Annotated[Url, "where it goes"]
+    certificate: Annotated[Certificate, "whose certificate the server must show"] = Certificate("trusted")
+    token_file: Annotated[Optional[Secret], "a file with what the server knows us by, sent as `Authorization: Bearer`",
+                          "none"] = None
+
+
+def send(p: Params, message: Message) -> None:
+    from http.client import HTTPException
+    from urllib.parse import urlsplit
+    url = urlsplit(p.url)
+    headers = {"Content-Type": "application/json", "User-Agent": "sundog"}
+    if p.token_file is not None:
+        from sundog.link.key import password_of
+        headers["Authorization"] = f"Bearer {password_of(p.token_file)}"
+    line = _line(p, url)
+    try:
+        line.request("POST", (url.path or "/") + (f"?{url.query}" if url.query else ""),
+                     json.dumps(message.as_json()).encode(), headers)
+        answer = line.getresponse()
+        taken = 200 <= answer.status < 300
+        said = b"" if taken else answer.read(_MOST_BYTES)      # a page that breaks off makes it no less taken
+    except (OSError, HTTPException) as error:
+        why = getattr(error, "verify_message", None) or getattr(error, "strerror", None) or type(error).__name__
+        raise SundogError(f"{url.hostname} cannot be told: {why}") from None    # the rest of the URL may be secret
+    except ValueError:                  # which quotes the token
+        raise SundogError(f"the token in {p.token_file} has letters that no header can have",
+                          "write it again, as one line of ASCII") from None
+    finally:
+        line.close()
+    if not taken:
+        # A redirect is not followed: it would take the message, and the token, elsewhere.
+        text = " ".join("".join(c if c.isprintable() else " " for c in said.decode("utf-8", "replace")).split())
+        raise (Refused if answer.status in _OF_THIS else SundogError)(
+            f"{url.hostname} answers status {answer.status}", f"it says: {text[:200]}" if text else "")
+
+
+def _line(p: Params, url: Any) -> Any:
+    from http.client import HTTPConnection, HTTPSConnection
+    if url.scheme == "http":
+        return HTTPConnection(url.hostname, url.port, timeout=ANSWER_S)
+    return HTTPSConnection(url.hostname, url.port, timeout=ANSWER_S, context=context(p.certificate))

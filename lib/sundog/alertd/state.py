@@ -1,0 +1,21 @@
+"""The state of the cluster as one message, for alerts that show it all the time. Pure."""
+from typing import Any, Mapping, Sequence
+
+from sundog.alert import STATE, Message
+from sundog.incident import words
+from sundog.incident.story import OFF, SERVES, Incident
+
+
+def state(cluster: str, found: Sequence[Incident], status: Mapping[str, Any], groups: Sequence[str]) -> Message:
+    """`groups`: only they count, and no hosts. `status` is empty where no coordinator answers."""
+    open_ones = [one for one in found if not one.ended and not one.asked]
+    down = {one.group for incident in open_ones for one in incident.groups if one.state not in (SERVES, OFF)}
+    if "groups" in status:
+        down &= set(status["groups"])                           # A group may be removed while it is down.
+    if any(one.leaderless or one.finding and not groups for one in open_ones) or down.intersection(groups or down):
+        kind, severity = words.AWAY, "error"
+    elif not groups and any(node["state"] != "up" for node in status.get("nodes", {}).values()):
+        kind, severity = words.HOST_LOST, "warning"
+    else:
+        kind, severity = words.WELL, "notice"
+    return Message(cluster, STATE, 0, (kind,), severity, kind, "", {"groups": [], "nodes": []})

@@ -1,0 +1,153 @@
+"""Entries of journals: read from their files, and chosen by what an operator looks for."""
+import json
+import os
+from dataclasses import dataclass
+from datetime import datetime, timedelta, timezone
+from typing import Any, Dict, Iterable, List, Mapping, Sequence, Tuple
+
+from sundog.config.fields import BadValue, Duration
+from sundog.errors import SundogError
+
+#: As the coordinator writes it; the one before it is journal.1.
+JOURNAL = "/var/sundog/journal"
+#: Beside the journal: what other hosts sent before they reset themselves.
+LAST_WORDS = "last-words"
+#: Entries that a coordinator has in memory, and that one answer of it may have.
+RECENT, MOST_LINES = 1000, 10000
+SEVERITIES = ("notice", "warning", "error")
+TIMES = "2h (so long ago), 14:30 or '2026-12-21 14:30'"
+
+Entry = Mapping[str, Any]
+
+
+class NoJournal(SundogError):
+    """A file that cannot be read, or has no line of a journal."""
+
+
+@dataclass(frozen=True)
+class Choice:
+    """What fits all of these; an empty one lets everything through. `since`, `until`: UTC, as entries have it."""
+    groups: Sequence[str] = ()
+    nodes: Sequence[str] = ()
+    codes: Sequence[str] = ()
+    severity: str = ""                  # and what is worse
+    since: str = ""
+    until: str = ""
+    text: str = ""                      # a part of the text, in any case
+    hosts: Sequence[str] = ()           # who wrote it
+
+    def __bool__(self) -> bool:
+        return self != Choice()
+
+    def fits(self, entry: Entry) -> bool:
+        severity = str(entry.get("severity"))
+        return (not self.groups or entry.get("group") in self.groups) \
+            and (not self.nodes or entry.get("node") in self.nodes) \
+            and (not self.codes or entry.get("code") in self.codes) \
+            and (not self.severity or severity in SEVERITIES[SEVERITIES.index(self.severity):]) \
+            and (not self.since or str(entry.get("time")) >= self.since) \
+            and (not self.until or str(entry.get("time")) < self.until) \
+            and (not self.text or self.text.casefold() in str(entry.get("text")).casefold()) \
+            and (not self.hosts or entry.get("host") in self.hosts)
+
+    def last(self, found: Iterable[Entry], lines: int) -> List[Entry]:
+        return [entry for entry in found if self.fits(entry)][-lines:] if lines else []
+
+    def request(self, lines: int) -> Dict[str, Any]:
+        """The control request for these entries. A single group is named as such, for its administrator's right."""
+        words = {key: value if isinstance(value, str) else ",".join(value) for key, value in vars(self).items()}
+        return {"op": "journal", "lines": lines, **{key: word for key, word in words.items() if word},
+                "group": self.groups[0] if len(self.groups) == 1 else ""}
+
+
+def instant(text: str, now: datetime) -> str:
+    """An operator's word for a time, as entries have it. `now` has a time zone. Raises BadValue."""
+    word = " ".join(text.split())
+    try:
+        at = now - timedelta(seconds=Duration.parse(word).seconds)
+    except (BadValue, OverflowError):
+        at = _by_the_clock(word, now)
+    try:
+        return at.astimezone(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    except OverflowError:
+        raise BadValue(f"{word!r} is no time: write {TIMES}") from None
+
+
+def _by_the_clock(word: str, now: datetime) -> datetime:
+    """A time alone is the last one that was so. Raises BadValue."""
+    for form in ("%H:%M", "%H:%M:%S"):
+        try:
+            clock = datetime.strptime(word, form)
+        except ValueError:
+            continue
+        at = now.replace(hour=clock.hour, minute=clock.minute, second=clock.second, microsecond=0)
+        return at if at <= now else at - timedelta(days=1)
+    try:
+        return datetime.fromisoformat(word.replace("Z", "+00:00")).astimezone()
+    except (ValueError, OverflowError, OSError):
+        raise BadValue(f"{word!r} is no time: write {TIMES}") from None
+
+
+def read(path: str) -> List[Entry]:
+    """All entries of a journal, or of what 'sundog log --json' has printed. Raises NoJournal."""
+    try:
+        with open(path, encoding="utf-8-sig", errors="replace") as file:
+            found: List[Entry] = [entry for entry in map(_parsed, file) if entry is not None]
+    except OSError as error:
+        raise NoJournal(f"{path}: {error.strerror}") from error
+    if not found and os.path.getsize(path):
+        raise NoJournal(f"{path} has no line of a journal", "name a copy of /var/sundog/journal, or what "
+                        "'sundog log --json' has printed")
+    return found
+
+
+def _parsed(line: str) -> "Dict[str, Any] | None":
+    try:
+        entry = json.loads(line)
+    except ValueError:                  # the last line before a power cut may be torn
+        return None
+    return entry if isinstance(entry, dict) and "time" in entry and "code" in entry else None
+
+
+def merged(journals: Iterable[Sequence[Entry]]) -> List[Entry]:
+    """By time; what several of them have is there once."""
+    seen: Dict[Tuple[str, ...], Entry] = {}
+    for journal in journals:
+        for entry in journal:
+            seen.setdefault(identity(entry), entry)
+    return sorted(seen.values(), key=lambda entry: str(entry["time"]))
+
+
+def identity(entry: Entry) -> Tuple[str, ...]:
+    """Last words carry only the beginning of a long text."""
+    return tuple(str(entry.get(key))[:200] for key in ("time", "code", "text", "at"))
+
+
+def of_cluster(answers: Mapping[str, Mapping[str, Any]], lines: int, each: int) -> Dict[str, Any]:
+    """One answer from those of the hosts, which were asked for `each` entries."""
+    journals = [answer["entries"] for answer in answers.values() if answer["ok"]]
+    # Before the first entry of a host that has more, the merged log would have gaps.
+    whole_from = max((one[0]["time"] for one in journals if lines > len(one) >= each), default="")
+    return {"ok": True, "entries": Choice(since=whole_from).last(merged(journals), lines), "hosts": sorted(answers),
+            "missing": {node: answer["error"] for node, answer in answers.items() if not answer["ok"]},
+            "truncated": bool(whole_from)}
+
+
+def advised(entry: Entry) -> Entry:
+    """With `remedy` as plain text; "" where nothing is to be done, or the code is of a later version."""
+    from sundog.codes import CODES
+    code = CODES.get(str(entry.get("code")))
+    return {**entry, "remedy": code.remedy.replace("`", "'") if code else ""}
+
+
+def last_words() -> List[Entry]:
+    """Raises NoJournal."""
+    path = os.path.join(os.path.dirname(JOURNAL), LAST_WORDS)
+    return here(path) if os.path.exists(path) else []
+
+
+def here(path: str = "") -> List[Entry]:
+    """This host's journal, or the one at `path`, with the one before it. Raises NoJournal."""
+    path = path or JOURNAL
+    older = [read(path + ".1")] if os.path.exists(path + ".1") else []
+    return [entry for journal in (*older, read(path)) for entry in journal]

@@ -1,0 +1,56 @@
+"""How long each group took to start and to stop, by the chronicle. Durations are seconds."""
+from typing import Dict, Iterable, List, NamedTuple, Optional, Sequence
+
+from sundog.incident import read
+from sundog.incident.moves import NOTICED, PASSED_ON, STARTED, STOPPED, Entry, moves
+
+#: Older moves say little about today's group.
+RECENT = 20
+
+
+class Times(NamedTuple):
+    """`fencings`: from giving up a silent owner until the group was assigned to another node."""
+    starts: Sequence[float] = ()
+    stops: Sequence[float] = ()
+    fencings: Sequence[float] = ()
+
+    @property
+    def start_s(self) -> Optional[float]:
+        return median(self.starts)
+
+    @property
+    def stop_s(self) -> Optional[float]:
+        return median(self.stops)
+
+    @property
+    def away_s(self) -> Optional[float]:
+        """Of a stop and a start. A group that has never stopped is taken to stop as fast as it starts."""
+        if self.start_s is None:
+            return None
+        return round(self.start_s + (self.start_s if self.stop_s is None else self.stop_s), 3)
+
+
+def median(values: Sequence[float]) -> Optional[float]:
+    return round(sorted(values)[len(values) // 2], 3) if values else None
+
+
+def of_folder(folder: str, groups: Iterable[str]) -> Dict[str, Times]:
+    """Raises ConfigProblem where it has no chronicle."""
+    return experience(read.entries(folder), groups)
+
+
+def experience(entries: Iterable[Entry], groups: Iterable[str]) -> Dict[str, Times]:
+    own: Dict[str, List[Entry]] = {name: [] for name in groups}
+    for entry in entries:
+        for name in own if entry["code"] == "NODE-DOWN" else own.keys() & {entry.get("group")}:
+            own[name].append(entry)
+    return {name: _times(found, name) for name, found in own.items()}
+
+
+def _times(entries: Sequence[Entry], group: str) -> Times:
+    past = moves(entries, group)[-RECENT:]
+    return Times(
+        starts=[move.phases[-1].took_s for move in past if move.target and move.phases[-1].kind == STARTED],
+        stops=[phase.took_s for move in past for phase in move.phases if phase.kind == STOPPED],
+        fencings=[move.phases[1].took_s for move in past
+                  if [phase.kind for phase in move.phases[:2]] == [NOTICED, PASSED_ON]])

@@ -1,0 +1,231 @@
+"""A group's moves, phase by phase, from entries of a chronicle and of journals. Pure.
+
+Every host's chronicle has the decisions, the journal of an owner how it carried them out.
+"""
+import re
+from datetime import datetime
+from typing import Any, Dict, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Tuple
+
+NOTICED, STOPPED, PASSED_ON, STARTED = "noticed", "stopped", "passed on", "started"
+KINDS = (NOTICED, STOPPED, PASSED_ON, STARTED)
+#: What a node that fell silent has to do with a group that starts elsewhere so much later, seconds.
+_RECENT_S = 600.0
+#: How far the clocks of two hosts may differ for one's steps to be matched with the other's phase.
+_SKEW_S = 5.0
+_SILENT = re.compile(r"last heard ([\d.]+) s ago")
+#: What an owner's journal tells, and no chronicle.
+DONE = frozenset(("GROUP-STOPPING", "GROUP-STOPPED", "GROUP-STARTING", "GROUP-ONLINE", "GROUP-KEPT", "RESOURCE-ILL",
+                  "RESOURCE-WELL"))
+
+Entry = Mapping[str, Any]
+
+
+class Step(NamedTuple):
+    """Seconds since 1970."""
+    text: str
+    begin: float
+    end: float
+
+    @property
+    def took_s(self) -> float:
+        return self.end - self.begin
+
+
+class Phase(NamedTuple):
+    kind: str
+    text: str
+    begin: float
+    end: float
+    steps: Tuple[Step, ...] = ()
+
+    @property
+    def took_s(self) -> float:
+        return self.end - self.begin
+
+
+class Move(NamedTuple):
+    """`source`, `target`: empty where it ran nowhere before, or does afterwards. `away_s`: None: it is not known."""
+    source: str
+    target: str
+    why: str
+    phases: Tuple[Phase, ...]
+    away_s: Optional[float]
+
+    def lasted(self, kind: str) -> Optional[float]:
+        found = [phase.took_s for phase in self.phases if phase.kind == kind]
+        return sum(found) if found else None
+
+    def plain(self) -> Dict[str, Any]:
+        """For --json."""
+        begin = self.phases[0].begin
+
+        def span(one: Any) -> Dict[str, Any]:
+            return {"text": one.text, "at_s": round(one.begin - begin, 3), "took_s": round(one.took_s, 3)}
+        return {"begin": begin, "from": self.source or None, "to": self.target or None, "why": self.why,
+                "away_s": None if self.away_s is None else round(self.away_s, 3),
+                "phases": [{"kind": phase.kind, **span(phase), "steps": [span(step) for step in phase.steps]}
+                           for phase in self.phases]}
+
+
+def from_plain(told: Mapping[str, Any]) -> Move:
+    """The inverse of Move.plain."""
+    def span(one: Mapping[str, Any]) -> Step:
+        return Step(one["text"], told["begin"] + one["at_s"], told["begin"] + one["at_s"] + one["took_s"])
+    phases = tuple(Phase(one["kind"], *span(one), tuple(map(span, one["steps"]))) for one in told["phases"])
+    return Move(told["from"] or "", told["to"] or "", told["why"], phases, told["away_s"])
+
+
+def with_steps(move: Move, foreign: Sequence[Entry]) -> Move:
+    """Add the steps that other hosts took. The phases keep this host's times, so clocks need not agree exactly."""
+    def filled(phase: Phase) -> Phase:
+        code = {STARTED: "GROUP-ONLINE", STOPPED: "GROUP-STOPPED"}.get(phase.kind)
+        near = [(abs(seconds(one) - phase.end), one) for one in foreign
+                if one["code"] == code and one.get("steps") and phase.text.endswith(f" on {one['node']}")]
+        if phase.steps or not near:
+            return phase
+        off_s, entry = min(near, key=lambda pair: pair[0])
+        return phase._replace(steps=steps(phase.end, entry)) if off_s < _SKEW_S else phase
+    return move._replace(phases=tuple(map(filled, move.phases)))
+
+
+def moves(entries: Iterable[Entry], group: str) -> List[Move]:
+    """The oldest first; `entries` by time. One that is under way is not among them."""
+    reader = _Reader()
+    for entry in entries:
+        if entry.get("group") == group or entry.get("code") == "NODE-DOWN":
+            reader.read(entry)
+    return reader.moves
+
+
+class _Reader:
+    """Each entry ends the phase that is open, and may begin the next."""
+
+    def __init__(self) -> None:
+        self.moves: List[Move] = []
+        self._phases: List[Phase] = []
+        self._why = self._source = self._owner = ""
+        self._lost_at: Optional[float] = None           # since when it serves nobody
+        self._silent: Optional[Tuple[str, float, float]] = None     # node, last heard, given up
+        self._ill: Optional[Step] = None
+
+    def read(self, entry: Entry) -> None:
+        handler = _HANDLERS.get(str(entry.get("code")))
+        if handler is None:
+            return
+        if not self._phases and entry.get("was"):
+            self._owner = str(entry["was"])
+        handler(self, seconds(entry), str(entry.get("node") or ""), entry)
+        if entry.get("late"):           # it was over when this host learned of it: nothing is known of its length
+            self._phases, self._silent, self._lost_at = [], None, None
+
+    def _open(self, kind: str, text: str, at: float, why: str = "") -> None:
+        self._close(at)
+        if not self._phases:
+            self._why, self._source = why, self._owner
+        self._phases.append(Phase(kind, text, at, at))
+
+    def _close(self, at: float, entry: Optional[Entry] = None) -> None:
+        if self._phases:
+            self._phases[-1] = self._phases[-1]._replace(end=max(at, self._phases[-1].begin), steps=steps(at, entry))
+
+    def _is(self, kind: str) -> bool:
+        return bool(self._phases) and self._phases[-1].kind == kind
+
+    def _finish(self, at: float, target: str, served: bool) -> None:
+        """Only what was open ends: of a group that came online the leader tells after its owner."""
+        if self._phases:
+            away_s = at - self._lost_at if served and self._lost_at is not None else None
+            self.moves.append(Move(self._source, target, self._why, tuple(self._phases), away_s))
+        self._phases, self._ill, self._silent = [], None, None
+        self._owner = target
+        if served:
+            self._lost_at = None
+
+    # ---- entries: when, about which node
+
+    def node_down(self, at: float, node: str, entry: Entry) -> None:
+        found = _SILENT.search(str(entry["text"]))
+        silent_s = float(entry.get("silent_s") or (found[1] if found else 0.0))
+        if node == self._owner or not self._owner:
+            self._silent = (node, at - silent_s, at)
+
+    def ill(self, at: float, node: str, entry: Entry) -> None:
+        self._ill = self._ill or Step(f"ill on {node}", at, at)
+
+    def well(self, at: float, node: str, entry: Entry) -> None:
+        self._ill = None
+
+    def stops(self, at: float, node: str, entry: Entry) -> None:
+        """The leader has decided it, or its owner begins."""
+        if self._ill is not None and not self._phases:
+            self._open(NOTICED, self._ill.text, self._ill.begin, because(entry))
+        if not self._is(STOPPED):
+            self._open(STOPPED, f"stops on {node}", at, because(entry))
+        self._source = self._source or node
+        if self._lost_at is None:
+            self._lost_at = at
+
+    def stopped(self, at: float, node: str, entry: Entry) -> None:
+        if self._is(STOPPED):
+            self._close(at, entry)
+            self._phases.append(Phase(PASSED_ON, "is passed on", at, at))
+
+    def assigned(self, at: float, node: str, entry: Entry) -> None:
+        """The leader has given it to a node."""
+        if self._is(STARTED) and self._phases[-1].text == f"starts on {node}":
+            return                      # several journals tell of it
+        if self._silent is not None and not self._phases and at - self._silent[2] < _RECENT_S:
+            gone, heard_at, given_up_at = self._silent
+            self._owner = self._owner or gone
+            self._open(NOTICED, f"{gone} is silent", heard_at, because(entry))
+            self._open(PASSED_ON, f"is taken from {gone}", given_up_at)
+            self._lost_at = heard_at if self._lost_at is None else self._lost_at
+        self._open(STARTED, f"starts on {node}", at, because(entry))
+
+    def starts(self, at: float, node: str, entry: Entry) -> None:
+        """Its new owner has heard of it, and begins."""
+        if self._is(STARTED) and self._phases[-1].text == f"starts on {node}":
+            self._phases.pop()
+        self._open(STARTED, f"starts on {node}", at, because(entry))
+
+    def online(self, at: float, node: str, entry: Entry) -> None:
+        self._close(at, entry)
+        self._finish(at, node, served=True)
+
+    def offline(self, at: float, node: str, entry: Entry) -> None:
+        if self._is(PASSED_ON) and len(self._phases) > 1:
+            self._phases.pop()
+        else:
+            self._close(at)
+        self._finish(at, "", served=False)
+
+    def stays(self, at: float, node: str, entry: Entry) -> None:
+        """A stop that was given up is no move."""
+        self._phases, self._lost_at, self._owner = [], None, node
+
+
+_HANDLERS = {
+    "NODE-DOWN": _Reader.node_down, "RESOURCE-ILL": _Reader.ill, "RESOURCE-WELL": _Reader.well,
+    "MOVE": _Reader.stops, "STOPPING": _Reader.stops, "GROUP-STOPPING": _Reader.stops,
+    "GROUP-STOPPED": _Reader.stopped, "ASSIGNED": _Reader.assigned, "TAKEOVER": _Reader.assigned,
+    "GROUP-STARTING": _Reader.starts, "GROUP-ONLINE": _Reader.online,
+    "OFFLINE": _Reader.offline, "SUSPENDED-DOWN": _Reader.offline, "STAYS": _Reader.stays, "GROUP-KEPT": _Reader.stays}
+
+
+def seconds(entry: Entry) -> float:
+    """Since 1970. Raises ValueError, KeyError."""
+    return datetime.fromisoformat(str(entry["time"]).replace("Z", "+00:00")).timestamp()
+
+
+def because(entry: Entry) -> str:
+    """The reason that a line ends with."""
+    return str(entry["text"]).partition(": ")[2]
+
+
+def steps(at: float, entry: Optional[Entry]) -> Tuple[Step, ...]:
+    """`steps` of an entry: "zpool data" -> so many seconds before the entry it began, and ended."""
+    told = (entry or {}).get("steps")
+    if not isinstance(told, dict):
+        return ()
+    return tuple(sorted((Step(str(name), at - began, at - ended) for name, (began, ended) in told.items()),
+                        key=lambda step: step.begin))

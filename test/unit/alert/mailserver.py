@@ -1,0 +1,65 @@
+"""A mail server on loopback that keeps what it gets: SMTP with STARTTLS, TLS and AUTH PLAIN, as far as a test asks."""
+import base64
+import socket
+import threading
+from email import message_from_bytes, policy
+from email.message import EmailMessage
+from typing import Any, List, Tuple
+
+
+class MailServer:
+    """`login`: user and password that it wants; `context`: of TLS; `refuses`: recipients that it does not know."""
+
+    def __init__(self, login: str = "", context: Any = None, refuses: Tuple[str, ...] = (),
+                 taken: str = "250 taken", bye: str = "221 bye", no: str = "550 nobody of that name") -> None:
+        self.login, self.context, self.refuses = login, context, refuses
+        self.taken, self.bye, self.no = taken, bye, no
+        self.mails: List[EmailMessage] = []
+        self.to: List[List[str]] = []
+        self.came = threading.Condition()
+
+    def __call__(self, line: socket.socket) -> None:
+        """One client."""
+        said, to, sure = line.makefile("rwb"), [], not self.login      # type: ignore[var-annotated]
+        encrypted = False
+
+        def answer(*lines: str) -> None:
+            said.write("".join(f"{one}\r\n" for one in lines).encode())
+            said.flush()
+        answer("220 mail.example.com")
+        while True:
+            words = said.readline().decode().strip().split(" ", 2)
+            verb = words[0].upper()
+            if verb in ("", "QUIT"):
+                answer(self.bye)
+                return
+            if verb == "EHLO":
+                more = ["250-STARTTLS"] if self.context and not encrypted else []
+                answer("250-mail.example.com", *more, "250-AUTH PLAIN", "250 8BITMIME")
+            elif verb == "STARTTLS":
+                answer("220 go on")
+                line = self.context.wrap_socket(line, server_side=True)
+                said, encrypted = line.makefile("rwb"), True
+            elif verb == "AUTH":
+                sure = base64.b64decode(words[2]).decode().strip("\0").replace("\0", ":") == self.login
+                answer("235 welcome" if sure else "535 who\x1b are you?")
+            elif verb == "RCPT":
+                name = " ".join(words[1:]).partition("<")[2].partition(">")[0]
+                to += [] if name in self.refuses else [name]
+                answer(self.no if name in self.refuses else "250 yes")
+            elif verb == "DATA":
+                answer("354 go on")
+                text = b""
+                while not text.endswith(b"\r\n.\r\n"):
+                    text += said.readline()
+                answer(self.taken)
+                if self.taken.startswith("250"):
+                    self._keep(text[:-3], to)
+            else:
+                answer("250 yes" if sure else "530 log in first")
+
+    def _keep(self, text: bytes, to: List[str]) -> None:
+        with self.came:
+            self.mails.append(message_from_bytes(text, policy=policy.default))      # type: ignore[arg-type]
+            self.to.append(to)
+            self.came.notify_all()

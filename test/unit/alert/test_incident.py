@@ -1,0 +1,206 @@
+"""Incidents of recorded chronicles, and of what has no recording: one story each, with its cause and its times."""
+import json
+from pathlib import Path
+from typing import Any, Dict, List, Tuple
+
+import pytest
+
+from sundog.cli.main import run
+from sundog.core.lead import fencing
+from sundog.core.ledger import whys
+from sundog.core.ledger.ledger import GroupEntry, Ledger, Member
+from sundog.daemon import chronicle
+from sundog.daemon.chronicle import Chronicle
+from sundog.daemon.journal import Journal
+from sundog.errors import ConfigProblem
+from sundog.incident import words
+from sundog.incident.read import FILE, entries
+from sundog.incident.story import Incident, incidents, instant, seconds
+
+DATA = Path(__file__).parents[2] / "data/chronicles"
+BEGAN = seconds("2026-12-21T12:00:00.000Z")
+
+
+def recorded(name: str) -> List[Incident]:
+    """As three coordinators have written it."""
+    lines = [json.loads(line) for line in (DATA / f"{name}.jsonl").read_text().splitlines()]
+    return incidents(lines, seconds(lines[-1]["time"]) + 60)
+
+
+def entry(after_s: float, code: str, node: str, text: str, **more: Any) -> Dict[str, Any]:
+    return {"time": instant(BEGAN + after_s), "code": code, "severity": "notice", "group": "", "node": node,
+            "text": text, "ledger": int(after_s) + 100, **more}
+
+
+def lost(after_s: float, node: str = "n1") -> Dict[str, Any]:
+    return entry(after_s, "NODE-DOWN", node, f"{node} is down, or cut off from the others", silent_s=2.0)
+
+
+def db(after_s: float, code: str, node: str, why: str, was: str = "") -> Dict[str, Any]:
+    return entry(after_s, code, node, f"group db does something: {why}", group="db", **({"was": was} if was else {}))
+
+
+def test_a_host_that_is_lost_and_its_group_that_goes_elsewhere_are_one_incident() -> None:
+    moved, taken, offline = recorded("moved")
+    assert (moved.asked, moved.cause, words.headline(moved)) == (True, "an operator moves it to n2", "web runs on n2")
+    assert (taken.asked, words.headline(taken)) == (False, "web runs on n1; n2 is back")
+    assert taken.cause == "n2 is down, or cut off from the others"
+    group, = taken.groups
+    assert (group.was, group.node, group.state) == ("n2", "n1", "serves") and 1 <= (group.away_s or 0) < 3
+    assert words.kinds(taken) == {"moved", "well"} and not words.todo(taken)
+    assert (offline.asked, words.headline(offline)) == (True, "web is off, as was asked")
+
+
+def test_the_host_that_was_away_tells_what_it_has_missed_without_times_that_it_cannot_know() -> None:
+    _, missed, _ = recorded("returned")
+    assert missed.late and missed.groups[0].away_s is None
+    assert "when this host was back" in words.text(missed)
+
+
+def test_a_group_that_no_host_can_run_and_a_cluster_without_a_leader_are_told_while_they_last() -> None:
+    lines = [json.loads(line) for line in (DATA / "nowhere.jsonl").read_text().splitlines()]
+
+    def until(code: str) -> Incident:
+        end = next(place for place, line in enumerate(lines) if line["code"] == code) + 1
+        return incidents(lines[:end], seconds(lines[end - 1]["time"]) + 10)[0]
+    nowhere = until("OFFLINE")
+    assert words.headline(nowhere) == "web is down: no host can run it; n1 is lost" and not nowhere.ended
+    assert words.kinds(nowhere) == {"down", "no-host", "host-lost"}
+    assert words.todo(nowhere)[0] == "'sundog explain web' has the reason of each host"
+    assert (nowhere.groups[0].away_s or 0) > 10
+    assert words.headline(until("NO-LEADER")) == "n2 hears no leader; n1 is lost"
+    whole, = recorded("nowhere")
+    assert words.headline(whole) == "web runs on n3; n1 is lost" and whole.ended and whole.id == nowhere.id
+
+
+def test_a_group_that_waits_for_a_fence_device_says_what_an_operator_has_to_do() -> None:
+    story = [lost(0), db(0, "WAITS-FOR-FENCE", "n1", "waits for fencing of n1: ipmi is silent", "n1")]
+    one, = incidents(story, BEGAN + 30)
+    assert words.headline(one) == "db is down until n1 is known to be off; n1 is lost"
+    assert "see that n1 is off, then say so: 'sundog fence confirm n1'" in words.todo(one)
+    story += [db(40, "TAKEOVER", "n2", "an operator confirms that n1 is off"), db(41, "GROUP-ONLINE", "n2", "")]
+    one, = incidents(story, BEGAN + 9999)
+    assert one.groups[0].away_s == 43 and one.ended == instant(BEGAN + 41)
+
+
+def test_a_host_that_ends_in_an_orderly_way_is_no_trouble() -> None:
+    ends = whys.ends("n1")
+    story = [db(0, "MOVE", "n1", ends, "n1"), db(1, "ASSIGNED", "n2", ends), db(2, "GROUP-ONLINE", "n2", ends), lost(8),
+             entry(20, "NODE-DOWN", "n3", "n3 has left the cluster: its coordinator was ended")]
+    assert [one.asked for one in incidents(story, BEGAN + 30)] == [True, True, True]
+
+
+def test_trouble_soon_after_trouble_belongs_to_it_and_later_trouble_does_not() -> None:
+    def falls(at: float) -> List[Dict[str, Any]]:
+        return [db(at, "STOPPING", "n1", "ill on n1: db: it hangs", "n1"), db(at + 5, "GROUP-ONLINE", "n1", "")]
+    soon, later = incidents([*falls(0), *falls(30), *falls(200)], BEGAN + 300)
+    assert (soon.groups[0].away_s, later.groups[0].away_s, soon.id, later.id) == (10, 5, "100", "300")
+    assert words.headline(later) == "db serves again on n1" and words.kinds(later) == {"well"}
+    assert words.todo(later)[0].startswith("on n1: read the log of the resource")
+
+
+def test_an_ill_group_that_stays_is_open_until_it_is_well() -> None:
+    ill = db(0, "GROUP-ILL", "n1", "db: it does not answer; stays: it has no other node", "n1")
+    one, = incidents([ill], BEGAN + 5)
+    assert words.headline(one) == "db is ill on n1" and "mend what the text names" in words.todo(one)[0]
+    one, = incidents([ill, db(9, "GROUP-WELL", "n1", "")], BEGAN + 20)
+    assert one.ended and one.groups[0].away_s == 9
+
+
+def test_a_restart_where_it_ran_is_an_incident_of_that_host_alone_until_it_does_not_help() -> None:
+    own = {"was": "n1", "own": 1}
+    ill = {**db(0, "RESOURCE-ILL", "n1", "refused"), **own}
+    restarts, well = {**db(1, "RESTARTING", "n1", "refused"), **own}, {**db(6, "RESOURCE-WELL", "n1", ""), **own}
+    one, = incidents([ill, restarts, well], BEGAN + 20)
+    assert (one.own, one.id, one.cause, words.headline(one)) == (True, "100-n1", "refused", "db serves again on n1")
+    assert one.ended and one.groups[0].away_s == 6
+    moves = [db(20, "MOVE", "n1", "ill on n1: db: refused", "n1"), db(25, "GROUP-ONLINE", "n2", "")]
+    one, = incidents([ill, restarts, *moves], BEGAN + 30)
+    assert (one.own, one.id, one.cause, words.headline(one)) == (False, "120", "refused", "db runs on n2")
+    adopted = {**entry(40, "ADOPTED", "n1", "n1 adopts what runs: db (online)"), **own}
+    assert incidents([ill, adopted], BEGAN + 50)[0].ended       # it is ill again if the monitor says so again
+
+
+def test_the_first_start_of_a_group_is_no_incident() -> None:
+    wait = db(0, "OFFLINE", "", f"{whys.NOWHERE}n1: it is not in the cluster now")
+    starts = [db(3, "ASSIGNED", "n1", "n1 can run it now"), db(4, "GROUP-ONLINE", "n1", "")]
+    assert not incidents([wait, *starts], BEGAN + 9)
+    assert incidents([wait], BEGAN + 9)[0].groups[0].state == "nowhere"
+
+
+# ---- the chronicle itself
+
+def ledger(version: int, joined: bool = True, **groups: GroupEntry) -> Ledger:
+    return Ledger(version, members={"n1": Member("boot1", 1, "1", joined)}, groups=groups)
+
+
+def follow(told: Chronicle, before: Ledger, after: Ledger, leads: bool = True) -> None:
+    told.follow(before, after, leads, {}, lambda node: 2.5)
+
+
+def test_each_host_writes_what_changes_in_the_ledger(tmp_path: Path) -> None:
+    told = Chronicle("n2", str(tmp_path), print, lambda *_: None)
+    runs = ledger(4, db=GroupEntry("online", "n1", 1))
+    waits = ledger(5, False, db=GroupEntry("online", "n1", 1, why=f"{fencing.WAITS}n1"))
+    follow(told, runs, waits)
+    follow(told, waits, ledger(6, db=GroupEntry("online", "n1", 1, why="n1 came back before it was fenced")))
+    told.close()
+    with open(tmp_path / FILE, "a") as file:
+        file.write('[1]\n{"time": "2026-1')
+    said = [(one["code"], one["ledger"], one.get("was"), one.get("silent_s")) for one in entries(str(tmp_path))]
+    assert said == [("NODE-DOWN", 5, None, 2.5), ("WAITS-FOR-FENCE", 5, "n1", None), ("JOINED", 6, None, None),
+                    ("GROUP-ONLINE", 6, None, None)]
+
+
+def test_what_has_changed_while_a_host_was_away_is_marked_so(tmp_path: Path) -> None:
+    told = Chronicle("n2", str(tmp_path), print, lambda *_: None)
+    one, two, three = (ledger(number, db=GroupEntry("online", f"n{number}", number)) for number in (1, 2, 3))
+    follow(told, one, two, leads=False)
+    follow(told, two, three, leads=False)
+    assert [(line.get("late"), line["was"]) for line in entries(str(tmp_path))] == [(1, "n1"), (None, "n2")]
+
+
+def test_what_only_the_owner_knows_is_copied_from_its_journal(tmp_path: Path) -> None:
+    journal, told = Journal(str(tmp_path / "journal"), print), Chronicle("n2", str(tmp_path), print, lambda *_: None)
+    journal.follow(told.hear)
+    follow(told, ledger(6), ledger(7))
+    journal.add("FENCED", "notice", "n1 is off", "", "n1")
+    heard = journal.add("RESTARTING", "notice", "db of group db is restarted on n2: refused", "db", "n2")
+    assert entries(str(tmp_path)) == [{**heard, "ledger": 7, "was": "n2", "own": 1}]
+
+
+def test_a_host_that_hears_no_leader_says_so_after_a_while_and_once(tmp_path: Path) -> None:
+    said: List[Tuple[str, ...]] = []
+    told = Chronicle("n2", str(tmp_path), print, lambda *line: said.append(line))
+    for at, leader in ((0, ""), (29, ""), (31, ""), (99, ""), (100, "n1"), (125, ""), (129, ""), (130, "n1")):
+        told.look(at, leader, 7, lambda: "2 of 3 votes must agree")
+    assert [(line[0], line[2]) for line in said] == [
+        ("NO-LEADER", f"n2 has heard no leader for {chronicle.LEADERLESS_S:g} s: 2 of 3 votes must agree"),
+        ("LEADER-BACK", "n1 leads the cluster")]
+
+
+# ---- the command
+
+def test_incidents_can_be_read_while_no_coordinator_runs(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    (tmp_path / FILE).write_bytes((DATA / "moved.jsonl").read_bytes())
+    assert run(["incident", "list", "--directory", str(tmp_path)]) == 0
+    assert "web runs on n1; n2 is back" in capsys.readouterr().out
+    assert run(["incident", "show", "9", "--directory", str(tmp_path), "--json"]) == 0
+    told = json.loads(capsys.readouterr().out)["incident"]
+    assert (told["id"], told["groups"][0]["node"], told["nodes"][0]["node"]) == ("9", "n1", "n2")
+    assert run(["incident", "show", "--directory", str(tmp_path)]) == 0
+    assert capsys.readouterr().out.startswith("web is off, as was asked\n")
+    assert run(["incident", "show", "5", "--directory", str(tmp_path)]) == 2
+    assert "there is no incident '5': the latest is 12" in capsys.readouterr().err.replace(";", ":")
+    assert run(["incident", "list", "--directory", str(tmp_path / "nowhere")]) == 2
+
+
+def test_a_host_without_a_chronicle_has_no_coordinator_yet(tmp_path: Path) -> None:
+    with pytest.raises(ConfigProblem, match="there is no"):
+        entries(str(tmp_path))
+
+
+def test_a_suspended_group_that_is_down_with_its_host_is_away_until_it_is_resumed() -> None:
+    down = db(3, "SUSPENDED-DOWN", "n1", f"{whys.NOWHERE}{whys.SUSPENDED}patching (ann)", "n1")
+    one, = incidents([lost(2), down], BEGAN + 10)
+    assert (one.ended, one.groups[0].state, one.groups[0].away_s) == ("", "nowhere", 10.0)

@@ -1,0 +1,71 @@
+"""The bytes that a signal tower gets, at a listener."""
+import socket
+
+import pytest
+
+from sundog.alertd import testing
+from sundog.errors import SundogError
+from unit.alert.test_alertd import BACK, FALLS, SERVES, Shop, status
+from unit.alert.test_types import tell
+from unit.talkers import page, server
+from unit.two_nodes import TWO, cluster
+
+RED, AMBER, GREEN = (f"58 58 53 00 00 06 {lamps} 09 09 09" for lamps in ("02 00 00", "00 01 00", "00 00 01"))
+LIGHT = "alerts: {{light: {{type: patlite, server: 127.0.0.1, port: {}}}}}\n"
+
+
+class Tower:
+    def __init__(self, answer=b"\x06"):
+        self.answer, self.heard = answer, []
+
+    def __call__(self, line):
+        self.heard.append(line.recv(12, socket.MSG_WAITALL).hex(" "))
+        line.sendall(self.answer)
+
+
+def test_the_light_follows_the_cluster_however_often_it_changes(tmp_path):
+    tower = Tower()
+    with server(tower) as port:
+        shop, lit = Shop(tmp_path, port), cluster(TWO + LIGHT.format(port))
+        shop.teller._cluster = lambda: lit
+        shop.at(1, *FALLS)
+        shop.at(5)
+        shop.at(10, SERVES)
+        shop.teller._status = lambda: status(up="n1 n2 n3")
+        shop.at(301, BACK)
+        shop.teller._status = lambda: status(leader="n3")
+        shop.at(310)
+        assert tower.heard == [RED, AMBER, GREEN]
+        shop.teller._status = status
+        shop.at(320)
+    assert tower.heard[3:] == [AMBER]
+
+
+def test_a_test_lights_all_lamps_and_then_shows_the_state(tmp_path, monkeypatch):
+    monkeypatch.setattr(testing, "SHOWN_S", 0)
+    tower = Tower()
+    with server(tower) as port:
+        (tmp_path / "new").write_text(TWO + LIGHT.format(port))
+        testing.send_tests(str(tmp_path / "new"), "", str(tmp_path), str(tmp_path / "control"))
+    assert tower.heard == ["58 58 53 00 00 06 01 01 01 09 09 09", GREEN]
+
+
+def test_a_shared_tower_keeps_its_other_lamps_and_a_refusal_is_told():
+    tower = Tower(b"\x15")
+    with server(tower) as port, pytest.raises(SundogError, match="refuses the command; is its model la6"):
+        tell("patlite", server="127.0.0.1", port=str(port), model="la6", down="blue", degraded="none", well="white",
+             buzzer="down")
+    assert tower.heard == ["41 42 53 00 00 06 09 09 09 02 00 01"]
+
+
+def test_by_http_the_page_says_whether_it_was_done():
+    heard, pages = [], [b"Error.", b"Success."]
+
+    def tower(line):
+        heard.append(line.recv(4096))
+        line.sendall(page(pages.pop()))
+    with server(tower) as port:
+        tell("patlite", server="127.0.0.1", port=str(port), protocol="http")
+        with pytest.raises(SundogError, match="refuses.*Error"):
+            tell("patlite", server="127.0.0.1", port=str(port), protocol="http")
+    assert heard[0].startswith(b"GET /api/control?alert=200999 HTTP/1.1")

@@ -1,0 +1,100 @@
+"""Traps and informs to Net-SNMP's snmptrapd, which has Sundog's MIB."""
+import socket
+import subprocess
+import time
+from pathlib import Path
+
+import pytest
+
+from sundog.alert import snmp
+from sundog.errors import SundogError
+from unit.alert.test_types import DOWN, secret, tell
+from unit.two_nodes import TWO, cluster
+
+MIBS = Path(__file__).parents[3] / "pkg/mib"
+PASSWORD = "long-enough"
+CONFIG = f"""authCommunity log {PASSWORD}
+createUser inform SHA-256 {PASSWORD} AES
+createUser plain SHA {PASSWORD}
+createUser -e 0x{snmp.engine_id('shop').hex()} trap SHA-512 {PASSWORD} AES
+authUser log inform priv
+authUser log trap priv
+authUser log plain auth
+"""
+
+
+class Receiver:
+    def __init__(self, folder):
+        with socket.socket(type=socket.SOCK_DGRAM) as free:
+            free.bind(("127.0.0.1", 0))
+            self.port = str(free.getsockname()[1])
+        self.log, self.password, self.sent = folder / "log", secret(folder, PASSWORD), 0
+        self.log.touch()
+
+    def line(self, text):
+        until = time.monotonic() + 30
+        while not (found := [line for line in self.log.read_text().split("\n")[:-1] if text in line]):
+            assert time.monotonic() < until, self.log.read_text()
+            time.sleep(0.02)
+        return found[0]
+
+    def hears(self, message=DOWN, **params):
+        self.sent += 1
+        tell("snmp", message._replace(incident=f"id{self.sent}x"), server="127.0.0.1", port=self.port, **params)
+        return self.line(f"id{self.sent}x")
+
+
+@pytest.fixture(scope="module")
+def receiver(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("snmptrapd")
+    one = Receiver(folder)
+    (folder / "config").write_text(CONFIG)
+    with subprocess.Popen(["/usr/sbin/snmptrapd", "-f", "-n", "-X", "-C", "-c", folder / "config", "-Lf", one.log,
+                           "-M", MIBS, "-m", "SUNDOG-MIB", f"udp:127.0.0.1:{one.port}"],
+                          env={"SNMP_PERSISTENT_DIR": str(folder)}) as process:
+        try:
+            one.line("NET-SNMP version")
+            yield one
+        finally:
+            process.kill()
+
+
+@pytest.mark.parametrize(("kinds", "name"), [
+    (("down", "no-host"), "NoHost"), (("down",), "Down"), (("moved", "host-lost"), "HostLost"), (("moved",), "Moved"),
+    (("well",), "Well"), (("warning",), "Warning"), ((), "Test")])
+def test_snmptrapd_names_a_trap_by_the_mib(receiver, kinds, name):
+    line = receiver.hears(DOWN._replace(kinds=kinds), mib="sundog", kind="trap", community_file=receiver.password)
+    for part in (f"OID: SUNDOG-MIB::sundog{name}\t", "sundogGroups.0 = STRING: db\t", "Severity.0 = INTEGER: error(3)",
+                 "sundogHeadline.0 = STRING: db is down: no host can run it"):
+        assert part in line
+    assert "Wrong Type" not in line
+
+
+def test_the_preset_is_an_inform_of_the_syslog_mib(receiver):
+    line = receiver.hears(community_file=receiver.password)
+    assert ".192.0.1\t" in line and '.192.1.2.1.9.1 = STRING: "no-host"' in line and '"shop: db is down' in line
+
+
+def test_version_3_is_authenticated_and_encrypted(receiver):
+    files = {"password_file": receiver.password, "privacy_file": receiver.password}
+    assert receiver.hears(user="inform", **files)
+    assert receiver.hears(user="plain", auth="sha", password_file=receiver.password)
+    for _ in range(2):
+        assert receiver.hears(user="trap", kind="trap", auth="sha512", **files)
+
+
+def test_wrong_secrets_are_reported(receiver, tmp_path, monkeypatch):
+    monkeypatch.setattr(snmp, "_ANSWER_S", 0.1)
+    with pytest.raises(SundogError, match="does not acknowledge.*community"):
+        receiver.hears()
+    with pytest.raises(SundogError, match="does not acknowledge.*passwords"):
+        receiver.hears(user="plain", auth="sha", password_file=secret(tmp_path, "another one"))
+    with pytest.raises(SundogError, match="too short"):
+        receiver.hears(user="plain", password_file=secret(tmp_path, "short"))
+
+
+@pytest.mark.parametrize(("keys", "said"), [("user: a", "needs password_file"), ("privacy_file: /a", "needs user"),
+                                            ("user: a, community_file: /a", "community_file for v2c")])
+def test_keys_of_both_versions_are_not_mixed(keys, said):
+    with pytest.raises((SundogError, AssertionError), match=said):
+        cluster(TWO + f"alerts: {{nms: {{type: snmp, server: 127.0.0.1, {keys}}}}}\n")

@@ -1,0 +1,186 @@
+"""Each type of alert before a small server, or a command, that takes the message, or does not."""
+import json
+import socket
+import syslog
+from pathlib import Path
+from typing import Any, Dict, List
+
+import pytest
+
+from sundog.alert import Message, Partly, Refused, send
+from sundog.alertd.testing import trial
+from sundog.errors import SundogError
+from sundog.kinds import ALERTS
+from sundog.link.tcp.certificate import certificate
+from sundog.words import made
+from unit.alert.mailserver import MailServer
+from unit.talkers import free_port, page, server
+
+DOWN = Message("shop", "417", 0, ("down", "no-host"), "error", "db is down: no host can run it",
+               "db is down\n\nCause: …\n", {"id": "417", "groups": [{"group": "db"}], "nodes": []})
+
+
+def tell(type_name: str, message: Message = DOWN, **params: str) -> None:
+    send(type_name, made(ALERTS.module(type_name).Params, params), message)
+
+
+def secret(tmp_path: Path, text: str = "s3cret") -> str:
+    (tmp_path / "password").write_text(f"{text}\n")
+    (tmp_path / "password").chmod(0o600)
+    return str(tmp_path / "password")
+
+
+def test_a_mail_has_the_answer_in_its_subject_and_its_followers_are_in_its_thread() -> None:
+    mails = MailServer()
+    with server(mails) as port:
+        where = {"server": "127.0.0.1", "port": str(port), "to": "a@example.com,b@example.com"}
+        tell("mail", **where)
+        tell("mail", DOWN._replace(number=2, headline="db runs on n2", severity="warning"), **where)
+    first, second = mails.mails
+    assert mails.to[0] == ["a@example.com", "b@example.com"]
+    assert first["Subject"] == "[shop] db is down: no host can run it" and first["Importance"] == "high"
+    assert "Cause: …" in first.get_content()
+    assert (first["Message-ID"], first["References"]) == ("<shop.417@sundog>", None)
+    assert (second["Message-ID"], second["References"]) == ("<shop.417.2@sundog>", "<shop.417@sundog>")
+
+
+def test_a_mail_server_that_wants_a_login_gets_it_by_tls_only(tmp_path: Path) -> None:
+    own = certificate()
+    for how in ("starttls", "direct"):
+        mails = MailServer("sundog:s3cret", own.context)
+        with server(mails, own.context if how == "direct" else None) as port:
+            where = {"server": "127.0.0.1", "port": str(port), "to": "a@example.com", "user": "sundog", "tls": how,
+                     "password_file": secret(tmp_path)}
+            with pytest.raises(SundogError, match="the certificate of 127.0.0.1 is not trusted"):
+                tell("mail", **where)
+            tell("mail", certificate="any", **where)
+            secret(tmp_path, "wrong")
+            with pytest.raises(SundogError, match="does not take user sundog or the password in .*: who are you") as no:
+                tell("mail", certificate="any", **where)
+            assert "wrong" not in str(no.value)
+        assert len(mails.mails) == 1
+    plain = MailServer("sundog:s3cret")
+    with server(plain) as port, pytest.raises(SundogError, match="STARTTLS"):
+        tell("mail", server="127.0.0.1", port=str(port), to="a@example.com", user="sundog",
+             password_file=secret(tmp_path))
+
+
+def test_a_recipient_that_is_not_known_is_named_and_the_others_have_their_mail() -> None:
+    mails = MailServer(refuses=("x@example.com",))
+    with server(mails) as port:
+        where = {"server": "127.0.0.1", "port": str(port)}
+        with pytest.raises(Partly, match="does not take mail for x@example.com"):
+            tell("mail", to="a@example.com,x@example.com", **where)
+        with pytest.raises(SundogError, match="x@example.com; it says: nobody of that name"):
+            tell("mail", to="x@example.com", **where)
+    assert mails.to == [["a@example.com"]]
+    with pytest.raises(SundogError, match="no mail server at 127.0.0.1"):
+        tell("mail", to="x@example.com", server="127.0.0.1", port=str(free_port()))
+
+
+def test_no_word_of_a_message_makes_a_header(tmp_path: Path) -> None:
+    mails = MailServer()
+    with server(mails) as port:
+        where = {"server": "127.0.0.1", "port": str(port), "to": "a@example.com"}
+        with pytest.raises(ValueError, match="newline|linefeed"):
+            tell("mail", DOWN._replace(headline="x\r\nBcc: b@example.com"), **where)
+    assert not mails.mails
+    for wrong in ("a@example.com\nBcc: b@example.com", "a@b,c@d", "a <a@b>", "a", "@b", "a b@c"):
+        assert ALERTS.module("mail").Recipient.objection(wrong), wrong
+
+
+class Hook:
+    """Answers as it is told, and keeps what was posted."""
+
+    def __init__(self, status: str = "200 OK") -> None:
+        self.status, self.heads, self.posted = status, [], []      # type: ignore[var-annotated]
+
+    def __call__(self, line: socket.socket) -> None:
+        with line.makefile("rb") as heard:
+            head: List[str] = []
+            while not head or head[-1]:
+                head.append(heard.readline().decode().strip())
+            length = next(int(one.split()[1]) for one in head if one.startswith("Content-Length"))
+            self.heads.append(head)
+            self.posted.append(json.loads(heard.read(length)))
+        line.sendall(page(b"thank you", self.status, "Location: http://127.0.0.1:1/"))
+
+
+def test_a_webhook_gets_the_incident_as_json_and_no_redirect_is_followed(tmp_path: Path) -> None:
+    hook = Hook()
+    with server(hook) as port:
+        tell("webhook", url=f"http://127.0.0.1:{port}/hooks/s3cret?a=b", token_file=secret(tmp_path))
+        assert hook.heads[0][0] == "POST /hooks/s3cret?a=b HTTP/1.1" and "Authorization: Bearer s3cret" in hook.heads[0]
+        assert hook.posted[0]["text"] == "shop: db is down: no host can run it"
+        assert (hook.posted[0]["kinds"], hook.posted[0]["incident"]["id"]) == (["down", "no-host"], "417")
+        hook.status = "302 Found"
+        with pytest.raises(SundogError, match="127.0.0.1 answers status 302; it says: thank you"):
+            tell("webhook", url=f"http://127.0.0.1:{port}/")
+    own = certificate()
+    with server(hook, own.context) as port:
+        with pytest.raises(SundogError, match="127.0.0.1 cannot be told: .*certificate") as no:
+            tell("webhook", url=f"https://127.0.0.1:{port}/hooks/s3cret")
+        assert "s3cret" not in str(no.value)
+        hook.status = "204 No Content"
+        tell("webhook", url=f"https://127.0.0.1:{port}/", certificate="any")
+
+
+def test_a_command_is_told_by_its_environment_and_its_input(tmp_path: Path) -> None:
+    tell("command", run=f'/bin/echo "$SUNDOG_INCIDENT $SUNDOG_KINDS $SUNDOG_HEADLINE" > {tmp_path}/a; '
+                        f"cat > {tmp_path}/b")
+    assert (tmp_path / "a").read_text() == "417 down no-host db is down: no host can run it\n"
+    told: Dict[str, Any] = json.loads((tmp_path / "b").read_text())
+    assert told["incident"]["groups"] == [{"group": "db"}]
+    with pytest.raises(SundogError, match=r"the command '/bin/sh …' ended with status 3; no modem"):
+        tell("command", run="/bin/sh -c 'echo no modem; exit 3' s3cret")
+
+
+def test_syslog_gets_a_line_for_the_facility(monkeypatch: pytest.MonkeyPatch) -> None:
+    lines: List[Any] = []
+    monkeypatch.setattr(syslog, "syslog", lambda *line: lines.append(line))
+    tell("syslog", facility="local3")
+    assert lines == [(syslog.LOG_ERR | syslog.LOG_LOCAL3, "INCIDENT 417 db is down: no host can run it")]
+
+
+def test_a_trial_says_that_it_is_one() -> None:
+    assert "Nothing has happened" in trial("shop", "ops", 1.0).text
+
+
+def test_a_mail_that_was_taken_is_not_sent_again_for_what_follows() -> None:
+    mails = MailServer(bye="421 I am tired")
+    with server(mails) as port:
+        tell("mail", server="127.0.0.1", port=str(port), to="a@example.com")
+    assert len(mails.mails) == 1
+    with server(MailServer(taken="554 that looks like spam")) as port, pytest.raises(Refused, match="like spam"):
+        tell("mail", server="127.0.0.1", port=str(port), to="a@example.com")
+
+
+def test_a_secret_that_cannot_be_sent_is_not_quoted(tmp_path: Path) -> None:
+    file = secret(tmp_path, "s3cr\u20act")
+    with server(Hook()) as port, pytest.raises(SundogError, match="the token in .*/password has letters") as no:
+        tell("webhook", url=f"http://127.0.0.1:{port}/", token_file=file)
+    assert "20ac" not in str(no.value)
+    with server(MailServer("sundog:x")) as port, pytest.raises(SundogError, match="is not ASCII") as no:
+        tell("mail", server="127.0.0.1", port=str(port), to="a@example.com", tls="none", user="sundog",
+             password_file=file)
+    assert "20ac" not in str(no.value)
+
+
+def test_who_is_to_get_a_mail_later_gets_it_and_the_others_get_it_once() -> None:
+    mails = MailServer(refuses=("x@example.com",), no="450 greylisted, come again")
+    with server(mails) as port:
+        where = {"server": "127.0.0.1", "port": str(port), "to": "a@example.com,x@example.com"}
+        for _ in range(2):
+            with pytest.raises(Refused, match="for x@example.com.*greylisted"):
+                tell("mail", **where)
+        mails.refuses = ()
+        tell("mail", **where)
+    assert mails.to == [["a@example.com"], ["x@example.com"]]
+
+
+def test_a_webhook_that_has_taken_a_message_may_say_what_it_likes() -> None:
+    def act(line: socket.socket) -> None:
+        line.recv(65536)
+        line.sendall(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nnonsense")
+    with server(act) as port:
+        tell("webhook", url=f"http://127.0.0.1:{port}/")
