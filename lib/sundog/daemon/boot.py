@@ -6,9 +6,9 @@ from dataclasses import replace
 from typing import Optional
 
 from sundog.config.install import beside, sync_directory, write, write_whole
-from sundog.core import runs
-from sundog.core.effects import Stored
-from sundog.core.voters import AFTER_LOSS
+from sundog.core.ledger import incarnation
+from sundog.core.ledger.effects import Stored
+from sundog.core.vote.voters import AFTER_LOSS
 from sundog.daemon.store import Store
 from sundog.errors import ConfigProblem, SundogError
 
@@ -66,12 +66,12 @@ def recall(store: Store, lasting: str, this_boot: str) -> Stored:
     if not stored.life:
         stored = replace(stored, life=new_life() + (AFTER_LOSS if counted else ""))
     elif stored.incarnation < counted and not stored.distrust:
-        stored = replace(stored, distrust=f"its vote file is of start {runs.starts(stored.incarnation)} of the "
-                         f"coordinator, an older copy than that of start {runs.starts(counted)}")
+        stored = replace(stored, distrust=f"its vote file is of start {incarnation.starts(stored.incarnation)} of the "
+                         f"coordinator, an older copy than that of start {incarnation.starts(counted)}")
     elif lacking and not stored.distrust:
         stored = replace(stored, distrust=f"its vote file is an older copy: {lacking} records came after it")
     booted = not os.path.exists(this_boot)
-    stored = replace(stored, incarnation=runs.following(max(stored.incarnation, counted), booted))
+    stored = replace(stored, incarnation=incarnation.following(max(stored.incarnation, counted), booted))
     store.save(stored)
     for path in (lasting, this_boot):
         write_whole(path, b"%d\n" % stored.incarnation)

@@ -1,105 +1,69 @@
-"""The control socket: what methods and the command ask of the daemon (docs/architecture.md, Control socket).
+"""The control socket: what methods, the command and the console ask of the daemon (docs/reference/control.md).
 
-One JSON object a line in, one or more JSON lines out; an answer with "ok" ends a request. A request that is wrong in
-form is refused with the reason and changes nothing.
+One JSON object a line in, one or more JSON lines out; an answer with "ok" ends a request. Every user may connect: the
+kernel tells who it is, and control/rights.py what they may. Users other than root have tighter limits.
 """
 import asyncio
 import json
 import os
-from typing import Any, Awaitable, Callable, Coroutine, Dict, List, Optional
+import resource
+import time
+import traceback
+from collections import Counter
+from contextlib import contextmanager
+from typing import Any, Dict, Iterator, List, Optional, Tuple
 
+from sundog.control.operations import MANAGE, OPERATIONS, READ, BadRequest, understood
+from sundog.control.rights import CONSOLE_USER, Denied, check, check_bounds, check_others, confined
+from sundog.daemon.answers.desk import Desk
+from sundog.daemon.callers import Callers, is_root
 from sundog.daemon.journal import Journal
+from sundog.daemon.operations import Answer, Call, handlers, one_line
 from sundog.daemon.tasks import Tasks
 from sundog.errors import SundogError
+from sundog.resource.parts.instances import zones_of
+from sundog.solaris.rbac import peer_uid
 
 LARGEST_LINE = 16 << 20
+#: For users who may not configure; a part of a longer line, too.
+SHORT_LINE = 64 << 10
+MOST_FOLLOWERS = 128
+MOST_OF_A_USER = 32
+MOST_DENIALS_A_MINUTE = 10
 _GATHER_S = 0.05
-
-Request = Dict[str, Any]
-Answer = Dict[str, Any]
-
-
-class BadRequest(SundogError):
-    """A line on the control socket that is no request."""
-
-
-class Desk:
-    """What the control socket offers. The daemon's loop implements it."""
-
-    async def permit(self, group: str, resource: str) -> Answer:
-        raise NotImplementedError
-
-    def outcome(self, fmri: str, group: str, method: str, ok: bool, error: str, refused: bool) -> None:
-        raise NotImplementedError
-
-    def status(self) -> Answer:
-        raise NotImplementedError
-
-    async def explain(self, group: str) -> Answer:
-        raise NotImplementedError
-
-    async def quorum(self) -> Answer:
-        raise NotImplementedError
-
-    async def links(self) -> Answer:
-        raise NotImplementedError
-
-    async def request(self, op: str, group: str, node: str) -> Answer:
-        raise NotImplementedError
-
-    async def apply(self, source: str, files: Dict[str, str]) -> Answer:
-        raise NotImplementedError
-
-    async def fence(self, request: str, node: str) -> Answer:
-        raise NotImplementedError
-
-    async def fence_test(self, node: str) -> Answer:
-        raise NotImplementedError
-
-
-class Client:
-    """One connection."""
-
-    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        self.reader, self.writer = reader, writer
-
-    async def say(self, answer: Answer) -> None:
-        self.writer.write(json.dumps(answer, separators=(",", ":")).encode() + b"\n")
-        await self.writer.drain()
-
-    async def unless_gone(self, work: Coroutine[Any, Any, Any]) -> Any:
-        """What `work` gives; raises ConnectionResetError when the client hangs up before."""
-        task, gone = asyncio.ensure_future(work), asyncio.ensure_future(self.reader.read(1))
-        try:
-            await asyncio.wait({task, gone}, return_when=asyncio.FIRST_COMPLETED)
-            if not task.done():
-                raise ConnectionResetError
-            return task.result()
-        finally:
-            task.cancel()
-            gone.cancel()
+_SLOWEST_GATHER_S = 2.0
+_PACE_S = 0.003
 
 
 class Control:
-    """Serves the socket at `path`, mode 0600."""
+    """Serves the socket at `path`."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, path: str, desk: Desk, journal: Journal) -> None:
         self.loop, self.path, self.desk, self.journal = loop, path, desk, journal
+        self.callers = Callers(loop, self._zones)
+        self.applied_again = ""                         # a configuration that is to be applied again: nodes leave yet
         self._server: Optional[asyncio.AbstractServer] = None
         self._clients = Tasks(loop, "a client of the control socket")
         self._watchers: "List[asyncio.Event]" = []
         self._soon: Optional[asyncio.TimerHandle] = None
+        self._mark: object = None
+        self._look_s = 0.0                              # processor time of the last look of a watcher
         self._closing = False
-        self._ops: Dict[str, Callable[[Request, Client], Awaitable[Optional[Answer]]]] = {
-            "permit": self._permit, "outcome": self._outcome, "status": self._status, "watch": self._watch,
-            "request": self._request, "explain": self._explain, "log": self._log, "apply": self._apply,
-            "quorum": self._quorum, "links": self._links, "fence": self._fence, "fence-test": self._fence_test}
+        self._followers = self._connected = 0
+        self._users: "Counter[int]" = Counter()         # connections by uid, without root's
+        self._denials: "Tuple[int, Counter[int]]" = (0, Counter())      # in which minute, and by uid
+        self._turn = asyncio.Lock()
+        self._full = False                              # and that has been said
+        self._handlers = handlers()
+
+    def _zones(self) -> Dict[str, List[str]]:
+        return {name: zones_of(group) for name, group in self.desk.cluster.groups.items()}
 
     async def open(self) -> None:
         if os.path.exists(self.path):
             os.unlink(self.path)
-        self._server = await asyncio.start_unix_server(self._accept, self.path, limit=LARGEST_LINE)
-        os.chmod(self.path, 0o600)
+        self._server = await asyncio.start_unix_server(self._accept, self.path, limit=SHORT_LINE)
+        os.chmod(self.path, 0o666)
 
     async def close(self) -> None:
         self._closing = True
@@ -110,168 +74,197 @@ class Control:
         self._clients.cancel()
         await self._clients.over()
 
-    def changed(self) -> None:
-        """Something may be different: watchers are told soon, once for several changes."""
-        if self._watchers and self._soon is None:
-            self._soon = self.loop.call_later(_GATHER_S, self._wake)
+    # ---- watchers
+
+    def changed(self, mark: object = None) -> None:
+        """Something may be different: watchers are told soon, once for several changes.
+
+        The same `mark` as before says that it is routine, a heartbeat for instance: looks for that take about 1 % of
+        the time.
+        """
+        routine = mark is not None and mark == self._mark
+        self._mark = self._mark if mark is None else mark
+        if not self._watchers or routine and self._soon is not None:
+            return
+        at = self.loop.time() + max(_GATHER_S, min(100 * self._look_s, _SLOWEST_GATHER_S) if routine else 0)
+        if self._soon is None or self._soon.when() > at:
+            if self._soon is not None:
+                self._soon.cancel()
+            self._soon = self.loop.call_at(at, self._wake)
 
     def _wake(self) -> None:
         self._soon = None
         for watcher in self._watchers:
             watcher.set()
 
+    @contextmanager
+    def looking(self) -> Iterator[None]:
+        """A watcher makes the status."""
+        began = time.thread_time()
+        yield
+        self._look_s = time.thread_time() - began
+
+    @contextmanager
+    def watching(self, call: Call) -> Iterator[asyncio.Event]:
+        """An event that is set when the status may have changed. Raises BadRequest."""
+        changed = asyncio.Event()
+        with self.following(call):
+            self._watchers.append(changed)
+            try:
+                yield changed
+            finally:
+                self._watchers.remove(changed)
+
+    @contextmanager
+    def following(self, call: Call) -> Iterator[None]:
+        """Who stays connected to hear of every change. Raises BadRequest when too many do."""
+        if self._followers >= (MOST_FOLLOWERS if is_root(call.uid) else MOST_FOLLOWERS // 2):
+            raise BadRequest(f"{self._followers} clients follow the status or the journal of this host already",
+                             "end some of them: ps -ef | grep sundog")
+        self._followers += 1
+        try:
+            yield
+        finally:
+            self._followers -= 1
+
     # ---- one client
 
     def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        uid = peer_uid(writer.get_extra_info("socket"))
+        if uid is None or not is_root(uid) and (
+                self._users[uid] >= MOST_OF_A_USER or sum(self._users.values()) >= most_connected() // 2):
+            error = Denied("the coordinator answers only users of its own zone") if uid is None else SundogError(
+                "too many commands of users are connected to the coordinator", "end some: ps -ef | grep sundog")
+            writer.write(json.dumps(refusal(error)).encode() + b"\n")
+            writer.close()
+            return
+        if self._connected >= most_connected():
+            # Without a word: a method would take that for the cluster's refusal, and not try again.
+            writer.transport.abort()
+            if not self._full:
+                self._full = True
+                self.journal.add("CLIENTS-FULL", "error", f"the coordinator has {self._connected} clients, "
+                                 "and no other is let in: ps -ef | grep sundog shows those of this host")
+            return
+        self._full = False
+        self._connected += 1
+        self._users[uid] += not is_root(uid)
         # Not left to asyncio, which before Python 3.12 tells of a defect only when it collects garbage.
-        self._clients.begin(self._client(reader, writer))
+        self._clients.begin(self._client(Call(self, reader, writer, uid)))
 
-    async def _client(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        client = Client(reader, writer)
+    async def _client(self, call: Call) -> None:
         try:
             # Asked for each line: before Python 3.12 wait_for may lose a cancellation that comes with its result.
             while not self._closing:
                 try:
-                    line = await reader.readline()
-                except ValueError:
-                    await client.say(refusal(BadRequest(f"a line longer than {LARGEST_LINE} bytes")))
+                    line = await self._line(call)
+                except SundogError as error:
+                    await call.say(refusal(error))
                     break
                 if not line:
                     break
-                answer = await self._answer(line, client)
-                if answer is not None:
-                    await client.say(answer)
+                await self.pace(call)
+                await self._answer(line, call)
         except (ConnectionError, asyncio.CancelledError):
             # The client went away, or the daemon goes: nobody is left to answer.
             pass
+        except Exception:
+            if is_root(call.uid):
+                raise
+            if self._may_tell(call):
+                self.journal.say(traceback.format_exc())
         finally:
-            writer.close()
+            self._connected -= 1
+            self._users[call.uid] -= not is_root(call.uid)
+            call.writer.close()
 
-    async def _answer(self, line: bytes, client: Client) -> Optional[Answer]:
+    async def pace(self, call: Call) -> None:
+        """Users take turns, with a pause between: heartbeats get through however much they ask."""
+        if not is_root(call.uid):
+            async with self._turn:
+                await asyncio.sleep(_PACE_S)
+
+    async def _line(self, call: Call) -> bytes:
+        """Empty at the end. Raises SundogError."""
+        line, whole = bytearray(), False
+        while not whole:
+            try:
+                line += await call.reader.readuntil()
+                whole = True
+            except asyncio.IncompleteReadError as end:
+                line += end.partial
+                whole = True
+            except asyncio.LimitOverrunError as more:
+                caller = await self.callers.identify(call.uid, {})
+                if not caller.rights.configure and caller.user != CONSOLE_USER:
+                    raise Denied(f"{caller.user} may not send more than {SHORT_LINE} bytes",
+                                 f"root allows it by: sundog allow {caller.user} --configure") from None
+                line += await call.reader.readexactly(more.consumed)
+            if len(line) > LARGEST_LINE:
+                raise BadRequest(f"a line longer than {LARGEST_LINE} bytes")
+        return bytes(line)
+
+    async def _answer(self, line: bytes, call: Call) -> None:
         try:
-            request = _parse(line)
-            operation = self._ops.get(_text(request, "op"))
-            if operation is None:
-                raise BadRequest(f"unknown op {request['op']!r}", "one of " + ", ".join(sorted(self._ops)))
-            return await operation(request, client)
+            call.request = _parse(line)
+            call.name, call.words = understood(call.request)
+            await self.admit(call)
+            check_bounds(call.caller.rights, call.words)
+            if call.caller.by and "by" in call.words:
+                call.words["by"] = call.caller.by
+            elif call.caller.by and OPERATIONS[call.name].right == MANAGE:
+                call.asked(call.caller.by, call.name, call.words.get("group", ""))
+            answer = await self._handlers[call.name](call, **confined(call.caller.rights, call.name, call.words))
+            if answer is not None:
+                await call.say(answer)
         except SundogError as error:
-            return refusal(error)
+            await call.say(refusal(error))
+        except Exception as error:
+            if isinstance(error, ConnectionError) or call.caller.rights.root:
+                raise
+            # A user must not be able to end the coordinator. A step of the core that fails ends it all the same.
+            said = one_line(f"'{call.name}' of {call.caller.by} has failed: {error!r}")
+            if self._may_tell(call):
+                self.journal.say(traceback.format_exc())
+                self.desk.tell("REQUEST-FAILED", "error", said)
+            await call.say(refusal(SundogError(said, "this is a defect of Sundog: please report it")))
 
-    # ---- operations
-
-    async def _permit(self, request: Request, client: Client) -> Answer:
-        return await self.desk.permit(_text(request, "group"), _text(request, "resource", ""))
-
-    async def _outcome(self, request: Request, client: Client) -> Answer:
-        ok, method = request.get("ok"), _text(request, "method")
-        if not isinstance(ok, bool) or method not in ("start", "stop"):
-            raise BadRequest("an outcome has ok (true or false) and method (start or stop)")
-        error, remedy = _text(request, "error", ""), _text(request, "remedy", "")
-        self.desk.outcome(_text(request, "fmri"), _text(request, "group"), method, ok,
-                          f"{error}; {remedy}" if error and remedy else error, request.get("refused") is True)
-        return {"ok": True}
-
-    async def _status(self, request: Request, client: Client) -> Answer:
-        return {"ok": True, "status": self.desk.status()}
-
-    async def _explain(self, request: Request, client: Client) -> Answer:
-        return {"ok": True, "explain": await self.desk.explain(_text(request, "group"))}
-
-    async def _quorum(self, request: Request, client: Client) -> Answer:
-        return {"ok": True, "quorum": await self.desk.quorum()}
-
-    async def _links(self, request: Request, client: Client) -> Answer:
-        return {"ok": True, "links": await self.desk.links()}
-
-    async def _request(self, request: Request, client: Client) -> Answer:
-        return await self.desk.request(_text(request, "request"), _text(request, "group"), _text(request, "node", ""))
-
-    async def _apply(self, request: Request, client: Client) -> Answer:
-        files = request.get("files", {})
-        if not isinstance(files, dict) or not all(map(_is_text, files.values())):
-            raise BadRequest("files is a mapping of names to texts")
-        return await self.desk.apply(_text(request, "source"), files)
-
-    async def _fence(self, request: Request, client: Client) -> Answer:
-        what = _text(request, "request")
-        if what not in ("fence", "fence-forced", "fence-confirm"):
-            raise BadRequest("request is one of fence, fence-forced, fence-confirm")
-        return await self.desk.fence(what, _text(request, "node"))
-
-    async def _fence_test(self, request: Request, client: Client) -> Answer:
-        return await self.desk.fence_test(_text(request, "node", ""))
-
-    async def _watch(self, request: Request, client: Client) -> None:
-        """A status line now and at every change that is more than the passing of time."""
-        changed = asyncio.Event()
-        self._watchers.append(changed)
-        last: Optional[str] = None
+    async def admit(self, call: Call) -> None:
+        """Find the caller's present rights. Raises Denied if they do not cover the request, or SundogError."""
+        call.caller = await self.callers.identify(call.uid, call.request)
         try:
-            while True:
-                status = self.desk.status()
-                essence = _essence(status)
-                if essence != last:
-                    last = essence
-                    await client.say({"ok": True, "status": status})
-                await client.unless_gone(changed.wait())
-                changed.clear()
-        finally:
-            self._watchers = [one for one in self._watchers if one is not changed]
+            check(call.caller.user, call.caller.rights, call.name, call.words)
+            if call.name == "request" and not call.caller.rights.manage:
+                check_others(call.caller.user, call.caller.rights, call.words, self.desk.cluster.groups)
+        except Denied as error:
+            if OPERATIONS[call.name].right != READ and self._may_tell(call):
+                self.desk.tell("DENIED", "notice", one_line(error.what.replace(call.caller.user, call.caller.by, 1)))
+            raise
 
-    async def _log(self, request: Request, client: Client) -> Answer:
-        lines, follow = request.get("lines", 100), request.get("follow", False)
-        if type(lines) is not int or type(follow) is not bool:
-            raise BadRequest("lines is a number, follow is true or false")
-        entries: "asyncio.Queue[Any]" = asyncio.Queue()
-        unfollow = self.journal.follow(entries.put_nowait) if follow else None
-        try:
-            for entry in self.journal.last(lines):
-                await client.say({"entry": entry})
-            while follow:
-                await client.say({"entry": await client.unless_gone(entries.get())})
-        finally:
-            if unfollow is not None:
-                unfollow()
-        return {"ok": True}
+    def _may_tell(self, call: Call) -> bool:
+        """A user's mistakes must not push everything else out of the journal."""
+        minute = int(self.loop.time() // 60)
+        if self._denials[0] != minute:
+            self._denials = minute, Counter()
+        self._denials[1][call.uid] += 1
+        return self._denials[1][call.uid] <= MOST_DENIALS_A_MINUTE
+
+
+def most_connected() -> int:
+    """Half of the descriptors that this process may have."""
+    return resource.getrlimit(resource.RLIMIT_NOFILE)[0] // 2
 
 
 def refusal(error: SundogError) -> Answer:
     """An error as the control socket says it."""
     said = f" (it said: {error.said})" if error.said else ""
-    return {"ok": False, "error": error.what + said, "remedy": error.remedy}
+    return {"ok": False, "error": error.what + said, "remedy": error.remedy,
+            **({"denied": True} if isinstance(error, Denied) else {})}
 
 
-def _parse(line: bytes) -> Request:
+def _parse(line: bytes) -> Any:
+    """Raises BadRequest."""
     try:
-        request = json.loads(line)
+        return json.loads(line)
     except (ValueError, RecursionError):
         raise BadRequest("not a JSON object on one line") from None
-    if not isinstance(request, dict):
-        raise BadRequest("not a JSON object")
-    return request
-
-
-def _text(request: Request, key: str, default: Optional[str] = None) -> str:
-    value = request.get(key, default)
-    if value is None and default is not None:
-        return default
-    if not isinstance(value, str):
-        raise BadRequest(f"{key} is missing or no text")
-    return value
-
-
-def _is_text(value: Any) -> bool:
-    """JSON can escape half a character, which no file can hold."""
-    return isinstance(value, str) and value.encode(errors="ignore").decode() == value
-
-
-def _essence(status: Answer) -> str:
-    """The status without what changes by the mere passing of time."""
-    kept = {key: value for key, value in status.items() if key not in ("lease_s", "counters")}
-    kept["nodes"] = _without("since_s", status["nodes"])
-    kept["arbiter"] = {**status["arbiter"], "targets": _without("answered_s", status["arbiter"].get("targets", {}))}
-    return json.dumps(kept, sort_keys=True)
-
-
-def _without(age: str, rows: Dict[str, Answer]) -> Dict[str, Answer]:
-    return {name: {key: value for key, value in row.items() if key != age} for name, row in rows.items()}

@@ -4,19 +4,21 @@ A device that hangs costs its own thread and nobody else's time. Every hour, and
 other nodes is read by their devices, so that a broken one is known before it is needed.
 """
 import asyncio
+import contextlib
 import random
 import time
 import traceback
-from typing import Any, Callable, Coroutine, Dict, List, Mapping, NamedTuple, Optional, Tuple
+from typing import Any, Callable, Coroutine, Dict, List, Mapping, NamedTuple, Optional, Set, Tuple
 
-from sundog.config.fencing import name_of
 from sundog.config.model import Cluster, FenceLevel
-from sundog.core.effects import Fence
-from sundog.core.events import Event, FenceDone
+from sundog.config.sections.fencing import name_of
+from sundog.core.ledger.effects import Fence
+from sundog.core.ledger.events import Event, FenceDone
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.fence.device import OFF, Device, FenceFailed, NoAnswer
-from sundog.fence.sequence import Off, device_of, reading, switch_off, switch_on
+from sundog.fence.parts.device import OFF, Device, FenceFailed, NoAnswer
+from sundog.fence.parts.sequence import Off, device_of, reading, switch_off, switch_on
+from sundog.kinds import FENCES
 
 TEST_EACH_S = 3600.0
 #: The first test is this long after the start, by chance: not all nodes ask all devices at once.
@@ -52,6 +54,7 @@ class Fencer:
         self.happen, self.tell, self.begin = happen, tell, begin
         self.open_device = open_device or (lambda level, node: device_of(level, node, name))
         self._seen: Dict[Tuple[str, FenceLevel], Seen] = {}
+        self._doubted: Set[Tuple[str, FenceLevel]] = set()         # they said "off" of a node that was heard
         self._said: Dict[Tuple[str, int], Tuple[str, str]] = {}     # node, level -> boot and what was said of it last
         self._timer = loop.call_later(random.uniform(*FIRST_TEST_S), self._test_others)
 
@@ -82,7 +85,8 @@ class Fencer:
                 break
             try:
                 off = await self._bounded(level, order.node, lambda device: switch_off(
-                    device, wanted=lambda: self.wanted(order.node, order.boot_id)))
+                    device, wanted=lambda: self.wanted(order.node, order.boot_id),
+                    doubted=(order.node, device.level) in self._doubted))
             except FenceFailed as error:
                 answers.append(str(error))
                 self._say_once(order, number + 1, "FENCE-LEVEL", f"{order.node}, level {number + 1}: {error}")
@@ -110,12 +114,16 @@ class Fencer:
         by_hand = f"sundog fence test {node}"
         try:
             device = self.open_device(level, node)
-            return await asyncio.wait_for(in_thread(self.loop, lambda: call(device)), level.timeout_s + _GRACE_S)
+
+            def use() -> Any:
+                with contextlib.closing(device):
+                    return call(device)
+            within_s = level.timeout_s * (2 if device.resumes else 1) + _GRACE_S
+            return await asyncio.wait_for(in_thread(self.loop, use), within_s)
         except FenceFailed:
             raise
         except asyncio.TimeoutError:
-            raise NoAnswer(f"{name_of(level)} hangs: no answer within {level.timeout_s + _GRACE_S:g} s",
-                           by_hand) from None
+            raise NoAnswer(f"{name_of(level)} hangs: no answer within {within_s:g} s", by_hand) from None
         except SundogError as error:
             raise FenceFailed(f"{name_of(level)}: {error.what}", error.remedy or by_hand, error.said) from error
         except (OSError, MemoryError) as error:
@@ -149,7 +157,7 @@ class Fencer:
 
     async def _test(self, nodes: List[str]) -> None:
         await asyncio.gather(*(self._read(node, level) for node in nodes for level in self.cluster().fence.get(node, ())
-                               if level.type != "manual"))
+                               if not FENCES.trait(level.type, "BY_HAND")))
 
     async def _read(self, node: str, level: FenceLevel) -> None:
         before = self._seen.get((node, level), Seen())
@@ -157,13 +165,16 @@ class Fencer:
         try:
             state = await self._bounded(level, node, reading)
             # A node that has no keys yet may well be heard.
-            if state == OFF and level.type != "scsi" and await self._speaks_on(node):
+            if state == OFF and not FENCES.trait(level.type, "BARS") and await self._speaks_on(node):
+                self._doubted.add((node, level))
                 raise FenceFailed(f"{name_of(level)} says 'off' of {node}, which is heard", f"is it {node}'s device?")
         except FenceFailed as error:
             self._seen[(node, level)] = Seen("unknown", str(error), at)
             self.tell("FENCE-UNREACHABLE", "warning", f"fence device of {node}: {error}", node=node)
             return
         self._seen[(node, level)] = Seen(state, "", at)
+        if state != OFF:
+            self._doubted.discard((node, level))
         if before.error:
             self.tell("FENCE-REACHABLE", "notice", f"fence device {name_of(level)} of {node} answers again", node=node)
 
@@ -184,5 +195,5 @@ class Fencer:
 
     def _level(self, node: str, level: FenceLevel) -> Plain:
         seen = self._seen.get((node, level), Seen())
-        state = "operator" if level.type == "manual" else seen.state or "untested"
+        state = "operator" if FENCES.trait(level.type, "BY_HAND") else seen.state or "untested"
         return {"device": name_of(level), "type": level.type, "state": state, "error": seen.error, "tested": seen.at}

@@ -6,9 +6,9 @@ import time
 from collections import deque
 from datetime import datetime, timezone
 from io import FileIO
-from typing import Callable, Deque, Dict, List, Optional, Union
+from typing import Any, Callable, Deque, Dict, List, Mapping, Optional
 
-Entry = Dict[str, Union[str, float]]
+Entry = Dict[str, Any]
 Follower = Callable[[Entry], None]
 
 LARGEST = 4 << 20
@@ -23,12 +23,12 @@ class Journal:
     a time.
     """
 
-    def __init__(self, path: str, say: Callable[[str], None], largest: int = LARGEST) -> None:
+    def __init__(self, path: str, say: Callable[[str], None], largest: int = LARGEST, recent: int = _RECENT) -> None:
         self.path, self.say, self.largest = path, say, largest
         self.lost = 0
         self._followers: List[Follower] = []
         self._cut = False                               # the last line in the file has no end
-        self._recent: Deque[Entry] = deque(self._read(), _RECENT)
+        self._recent: Deque[Entry] = deque(self._read(), recent)
         self._file: Optional[FileIO] = None
         self._stuck = False                             # it is too long, and that has been said
         try:
@@ -46,21 +46,24 @@ class Journal:
                 entries += [one for one in map(_entry, lines) if one is not None]
         return entries
 
-    def add(self, code: str, severity: str, text: str, group: str = "", node: str = "") -> Entry:
-        """Write one entry; `at` is this host's monotonic clock, `time` is UTC."""
-        now = datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
-        entry: Entry = {"time": now, "code": code, "severity": severity, "group": group, "node": node, "text": text,
-                        "at": round(time.monotonic(), 6)}
+    def add(self, code: str, severity: str, text: str, group: str = "", node: str = "",
+            more: Mapping[str, Any] = {}) -> Entry:
+        """Write one entry. `more` keys come last."""
+        entry = {**stamped(code, severity, text, group, node), **more}
+        self.put(entry)
+        return entry
+
+    def put(self, entry: Entry) -> None:
+        """Write one that is made already."""
         self._recent.append(entry)
         try:
             self._write(json.dumps(entry, separators=(",", ":")).encode() + b"\n")
         except OSError as error:
             self.lost += 1
-            self.say(f"{self.path}: {error.strerror}; lost: {code} {text}")
+            self.say(f"{self.path}: {error.strerror}; lost: {entry['code']} {entry['text']}")
         self._turn()
         for follower in list(self._followers):
             follower(entry)
-        return entry
 
     def _open(self) -> FileIO:
         if self._file is None:
@@ -107,6 +110,13 @@ class Journal:
         file, self._file = self._file, None
         if file is not None:
             file.close()
+
+
+def stamped(code: str, severity: str, text: str, group: str, node: str) -> Entry:
+    """An entry of this moment; `at` is this host's monotonic clock, `time` is UTC."""
+    now = datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+    return {"time": now, "code": code, "severity": severity, "group": group, "node": node, "text": text,
+            "at": round(time.monotonic(), 6)}
 
 
 def _entry(line: str) -> Optional[Entry]:

@@ -16,50 +16,57 @@ from typing import Any, Dict, List, Mapping, Optional, Tuple
 
 from sundog import resource
 from sundog.alert.syslog import Syslog
-from sundog.config.install import write_whole
+from sundog.config.install import keep_private, write_whole
 from sundog.config.model import Cluster
-from sundog.core import runs
-from sundog.core.events import Boot, Preflight
-from sundog.core.join import is_member
+from sundog.core.ledger import formats, incarnation
+from sundog.core.ledger.events import Boot
+from sundog.core.member.join import is_member
 from sundog.core.node import Node
-from sundog.daemon import edited
-from sundog.daemon.aliases import Aliases
-from sundog.daemon.arbiter import Pinger
+from sundog.daemon.answers.child import Children
+from sundog.daemon.answers.relay import Relay
 from sundog.daemon.boot import boot_id, recall, set_copy_aside
-from sundog.daemon.bundle import Bundle, NotKept, Shelf
-from sundog.daemon.clock import Policy
+from sundog.daemon.changes import preflight
 from sundog.daemon.control import Control
-from sundog.daemon.deadline import DeadlineKeeper
-from sundog.daemon.door import could_not_accept, raise_limit
-from sundog.daemon.execute import Execution
-from sundog.daemon.failfast import reset
+from sundog.daemon.effects import GaveWay
 from sundog.daemon.fencing import Fencer
-from sundog.daemon.health import Health
-from sundog.daemon.holders import Holders, maker
-from sundog.daemon.host import Surroundings, ThisHost
+from sundog.daemon.groups import watched
+from sundog.daemon.groups.execute import Execution
+from sundog.daemon.groups.findings import DISABLED, OFFLINE
+from sundog.daemon.groups.host import Surroundings, ThisHost
+from sundog.daemon.groups.readiness import Readiness
+from sundog.daemon.groups.stretching import Stretching
+from sundog.daemon.guard.clock import Policy
+from sundog.daemon.guard.deadline import DeadlineKeeper
+from sundog.daemon.guard.health import Health
+from sundog.daemon.guard.last_words import LastWords
+from sundog.daemon.guard.orders import Orders
+from sundog.daemon.guard.pinger import Pinger
+from sundog.daemon.holders.aliases import Aliases
+from sundog.daemon.holders.known import Racks
+from sundog.daemon.holders.reservations import Reservations
+from sundog.daemon.holders.workers import Holders, maker
 from sundog.daemon.journal import Journal
-from sundog.daemon.loop import Daemon, GaveWay
-from sundog.daemon.only import OnlyOne
-from sundog.daemon.orders import Orders
-from sundog.daemon.racks import Racks
-from sundog.daemon.reservations import Reservations
-from sundog.daemon.settle import Settlement
+from sundog.daemon.leaving.shutdown import Shutdown
+from sundog.daemon.linked.links import ClusterLinks
+from sundog.daemon.loop import Daemon
+from sundog.daemon.monitors.queries import Queries
+from sundog.daemon.settings import edited
+from sundog.daemon.settings.bundle import Bundle, NotKept, Shelf
+from sundog.daemon.settings.identity import Identity
+from sundog.daemon.settings.settle import Settlement
 from sundog.daemon.store import Store
-from sundog.daemon.track import DISABLED, OFFLINE
 from sundog.errors import ConfigProblem, SundogError
-from sundog.link.key import load_key
+from sundog.failfast.ending import reset
 from sundog.link.lan import Lan
+from sundog.link.tcp.connections import could_not_accept, raise_limit
+from sundog.peers import Peers
+from sundog.solaris.lock import OnlyOne
 from sundog.solaris.log import log
 from sundog.solaris.urgency import be_urgent
 
 OK, AGAIN, USAGE, MISCONFIGURED = 0, 1, 2, 96
-PREFLIGHT_EACH_S = 30.0
-_FIRST_PREFLIGHT_S = 1.0
 _SMF_THREADS = 4
-_ASK_AGAIN_S = 1.0
 _REFUSED_AGAIN_S = 60.0
-_TAKEN_BACK_WITHIN_S = 1.0
-_LEAVING = "its coordinator is being stopped"
 
 
 @dataclass(frozen=True)
@@ -85,16 +92,6 @@ def fill(pool: ThreadPoolExecutor, count: int) -> None:
         pool.submit(met.wait)
 
 
-def own_name(cluster: Cluster) -> str:
-    """Which of the cluster's nodes this host is: by its name. Raises ConfigProblem."""
-    host = os.uname().nodename
-    for name in (host, host.split(".")[0]):
-        if name in cluster.nodes:
-            return name
-    raise ConfigProblem(f"this host is called {host}, the cluster has the nodes {', '.join(cluster.nodes)}",
-                        "add it to nodes in /etc/sundog/cluster.yaml, or correct the host's name")
-
-
 class Run:
     """One life of the daemon on `host`; `types` are the resource types that the configuration may use."""
 
@@ -108,8 +105,9 @@ class Run:
                              "svcs -p svc:/system/sundog/coordinator:default")
         self.shelf = Shelf(os.path.join(paths.var, "bundles"), paths.etc)
         self.cluster, self._edited = edited.in_force(self.shelf, self._last_laid_out(), types, self._runs_something)
-        self.name = name or own_name(self.cluster)
-        self.key = load_key(self.cluster.key_file)
+        keep_private(paths.etc, self.cluster.files)
+        self.identity = Identity(paths.run, self.cluster, self._runs_something, name)
+        self.name, self.key = self.identity.name, self.identity.key
         first = not os.path.exists(os.path.join(paths.run, "incarnation"))      # start in this boot
         self._aside = set_copy_aside(paths.var, host.file_system(paths.var)) if first else ""
         self.store = Store(os.path.join(paths.var, "ledger"))
@@ -122,18 +120,14 @@ class Run:
         self.fast = ThreadPoolExecutor(_SMF_THREADS, thread_name_prefix="smf")
         self.slow = ThreadPoolExecutor(1, thread_name_prefix="slow")
         fill(self.fast, _SMF_THREADS)
-        self._unfit: Dict[str, str] = {}                # what preflight found last
         self.reason: Optional[SundogError] = None
         self.crash: Optional[BaseException] = None
         self._refused_at = float("-inf")
-        self.leaving = False                            # SMF has asked for the end
-        self.handed_over = False                        # what runs here is, or has been: nothing more is to come
 
     async def live(self) -> int:
         """Until the end; the exit status."""
         self.loop = asyncio.get_running_loop()
         self.over, self.begun = asyncio.Event(), asyncio.Event()
-        self.handing_over = asyncio.Lock()
         self.loop.set_exception_handler(self._crashed)
         self.daemon = self._put_together()
         for number in self.signals:
@@ -142,11 +136,11 @@ class Run:
             await self._begin()
         except Exception:
             self.over.set()
-            await self._take_back()
+            await self.shutdown.take_back()
             raise
         self.begun.set()
         await self.over.wait()
-        await self._take_back()
+        await self.shutdown.take_back()
         await self.daemon.close()
         self.host.look_no_more()
         if self.crash is not None:
@@ -164,7 +158,7 @@ class Run:
         adopted = await self.daemon.execution.adopt({**await self._came_up(), **self.daemon.node.assigned})
         await self.daemon.control.open()
         await self.daemon.settlement.open()
-        say(f"node {self.name} of cluster {self.cluster.name}, start {runs.starts(self.boot.incarnation)}"
+        say(f"node {self.name} of cluster {self.cluster.name}, start {incarnation.starts(self.boot.incarnation)}"
             + (f", adopts {', '.join(f'{group} ({what})' for group, what in adopted.items())}" if adopted else ""))
         if self._aside:
             self.daemon.tell("VOTE-COPIED", "warning", f"the vote file had been copied with its file system, as a boot "
@@ -176,10 +170,12 @@ class Run:
             # Beside the heartbeats: what runs here has a lease, and svccfg may take longer than that.
             self.daemon.settlement.catch_up(self._lay_out, set(self.cluster.groups) - set(adopted))
         self.daemon.start(adopted)
-        self.daemon.begin(self._go_down())
+        self.daemon.begin(self.shutdown.go_down())
+        self.daemon.begin(watched.enabled(self.loop, self.host.enable_monitor))
         self.daemon.orders.ask()
         self.daemon.health.start()
-        self.loop.call_later(_FIRST_PREFLIGHT_S, self._preflight)
+        self.readiness.start()
+        self.daemon.begin(preflight.nightly(self.daemon))
 
     async def _came_up(self) -> Dict[str, str]:
         """What the host itself has brought up, as Node.assigned. An admitted boot has stopped it."""
@@ -217,6 +213,8 @@ class Run:
     def _put_together(self) -> Daemon:
         loop, paths, cluster = self.loop, self.paths, self.cluster
         daemon = Daemon(loop, self.node, cluster, self.name, self.boot, self.store, self.journal, self._end)
+        self.readiness = Readiness(daemon, self.host, self.identity, self.slow)
+        self.shutdown = Shutdown(daemon, self.host, self.readiness, self.fast, self.begun)
         boot = (self.boot.boot_id, self.boot.incarnation)
         lan = Lan(loop, cluster, self.name, boot, self.key, daemon.happen, daemon.tell)
         deadline = DeadlineKeeper(loop, os.path.join(paths.run, "coordinator"), os.path.join(paths.run, "failfast"),
@@ -225,8 +223,12 @@ class Run:
         orders = Orders(loop, self.name, deadline.send, daemon.tell)
         orders.follow(cluster.protection)
         deadline.other = orders.take
+        last = daemon.last_words = LastWords(lan, self.journal, lambda: self.node.ledger.format >= formats.SECOND)
+        daemon.begin(last.watch(lambda: deadline.at))
+        sick = last.before(deadline.condemn, lambda: daemon.health.unfit)
+        barred = last.before(deadline.condemn, lambda: "its key was taken off a shared disk")
         health = Health(loop, lambda: daemon.settlement.cluster.protection, paths.var, daemon.tell,
-                        lambda: deadline.at is not None, deadline.condemn, self._say_fit)
+                        lambda: deadline.at is not None, sick, self.readiness.report)
         execution = Execution(loop, self.fast, self.host, cluster, daemon.happen, daemon.tell, self._sweep)
         settlement = Settlement(loop, self.slow, cluster, self.name, self.key, self.shelf, self.types, execution,
                                 lambda: self.node.ledger, daemon.request, self._apply, daemon.happen, daemon.tell)
@@ -234,42 +236,31 @@ class Run:
         fencer = Fencer(loop, self.name, lambda: settlement.cluster, self.node.fence_wanted, self.node.heard,
                         daemon.happen, daemon.tell, daemon.begin)
         holders = Holders(self.racks, maker(loop, cluster, self.name, self.key, self.node.ledger.version == 0,
-                                            Aliases(self.racks), daemon.happen, daemon.tell))
+                                            Aliases(self.racks), daemon.happen, daemon.tell,
+                                            lambda: self.node.cluster.timing))
         arbiter = self.node.voting.arbiter
         pinger = Pinger(loop, cluster, daemon.happen, daemon.tell,
                         lambda: arbiter.absent or loop.time() >= arbiter.silent_from(), execution.active)
         reservations = Reservations(loop, self.name, lambda: settlement.cluster, daemon.lease,
-                                    daemon.members, execution.active, deadline.condemn, fencer.test_soon,
-                                    daemon.tell)
+                                    lambda: self.node.leased_from,
+                                    lambda: {*daemon.members(), *self.node.ledger.detached}, execution.active,
+                                    barred, fencer.test_soon, daemon.tell)
         daemon.attach(lan, deadline, execution, settlement, control, holders, orders, health, fencer, pinger,
                       reservations)
+        daemon.stretching = Stretching(daemon, self.host, self.slow, paths.run, paths.var)
+        daemon.network_changed = self.readiness.network_changed
+        daemon.children = Children(loop)
+        daemon.peers = Peers(lambda: settlement.cluster, self.name, self.key, daemon.members)
+        daemon.cluster_links = ClusterLinks(daemon, daemon.peers, paths.var)
+        settlement.server.requests = Relay(control.path).serve
+        daemon.queries = Queries(loop, self.name, daemon.peers.ask_all)
+        daemon.watched.attach(cluster, daemon.queries.try_on, deadline.condemn, self.journal.last(1000))
         return daemon
 
     # ---- in a thread
 
     def _sweep(self, group: str, name: str) -> None:
         self.host.stop_directly(self.daemon.settlement.cluster.groups[group], name)
-
-    # ---- preflight
-
-    def _preflight(self) -> None:
-        self.daemon.begin(self._look_ahead())
-
-    async def _look_ahead(self) -> None:
-        self.daemon.orders.follow(self.daemon.settlement.cluster.protection)
-        self._unfit = await self.loop.run_in_executor(self.slow, self.host.unfit, self.daemon.settlement.cluster,
-                                                      self.name, self.daemon.execution.active())
-        self._say_fit()
-        self.loop.call_later(PREFLIGHT_EACH_S, self._preflight)
-
-    def _say_fit(self) -> None:
-        """What preflight found, and what the probes say against every group that does not run here."""
-        sick, active = self.daemon.health.unfit, self.daemon.execution.active()
-        if self.handed_over:
-            sick, active = _LEAVING, ()
-        groups = self.daemon.settlement.cluster.groups if sick else {}
-        ill = {name: sick for name, group in groups.items() if self.name in group.nodes and name not in active}
-        self.daemon.happen(Preflight({**self._unfit, **ill}))
 
     # ---- the end
 
@@ -295,58 +286,8 @@ class Run:
 
     def _asked_to_end(self) -> None:
         """SIGTERM: stop what runs here if the coordinator is disabled, leave it running if it is restarted."""
-        if self.over.is_set():
-            return
-        self._stop_in_time()                            # before anything is asked
-        self.leaving = True
-        self.daemon.begin(self._leave())
-
-    def _stop_in_time(self) -> None:
-        """A host that hangs while it goes down is reset; what has its deadline keeps it."""
-        if not self.handing_over.locked():
-            self.daemon.orders.stop_by(self.loop.time() + self.daemon.settlement.cluster.protection.shutdown_s)
-
-    async def _take_back(self) -> None:
-        """Leave no deadline for an end that is here, however it came: SMF may start nobody who would take it back.
-
-        What still runs has the lease's deadline.
-        """
-        if self.leaving:
-            self.daemon.orders.stop_by(None)
-            await self.daemon.orders.confirmed(_TAKEN_BACK_WITHIN_S)
-
-    async def _leave(self) -> None:
-        if await self._disabled():
-            await self.begun.wait()     # what runs here is not known before: failfast would be disarmed over it
-            await self._hand_over()
-        self._end(None)
-
-    async def _go_down(self) -> None:
-        """With the host, which stops the groups first: the signal comes when nothing is left to hand over."""
-        await self.daemon.execution.goes_down.wait()
-        self._stop_in_time()
-        await self._hand_over()
-        while await self._disabled():
-            await asyncio.sleep(_ASK_AGAIN_S)
-        self._end(None)                 # it stays up after all: SMF starts a daemon that takes groups again
-
-    async def _hand_over(self) -> None:
-        async with self.handing_over:
-            self.handed_over = True
-            self._say_fit()
-            await self.daemon.leave_orderly()
-
-    async def _disabled(self) -> bool:
-        """Asked of SMF until it answers. Not in the thread that a hanging pool may hold."""
-        said = ""
-        while True:
-            try:
-                return await self.loop.run_in_executor(self.fast, self.host.coordinator_disabled)
-            except SundogError as error:
-                if str(error) != said:
-                    said = str(error)
-                    self.daemon.tell("SVCS-FAILED", "error", f"is the coordinator to stop its groups? {said}")
-            await asyncio.sleep(_ASK_AGAIN_S)
+        if not self.over.is_set():
+            self.shutdown.begin()
 
 
 def main(arguments: Optional[List[str]] = None) -> int:

@@ -13,7 +13,7 @@ options:
   -h, --help  show this and end; with --witness: what a witness takes
 
 examples:
-  svcadm enable svc:/system/sundog/failfast:default svc:/system/sundog/coordinator:default
+  svcadm enable -r sundog
   sundog check /etc/sundog/cluster.yaml --here && svcadm restart svc:/system/sundog/coordinator:default
   sundogd --witness --check
 
@@ -28,7 +28,7 @@ exit status:
 def main(arguments: Optional[List[str]] = None) -> int:
     given = sys.argv[1:] if arguments is None else arguments
     if "--witness" in given:
-        from sundog.daemon.witness_main import main as witness
+        from sundog.witness.main import main as witness
         return witness(given)
     if "-h" in given or "--help" in given:
         sys.stdout.write(HELP)

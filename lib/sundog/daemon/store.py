@@ -9,7 +9,7 @@ import struct
 from typing import Optional, Tuple
 
 from sundog.config.install import sync_directory, to_look_at
-from sundog.core.effects import Stored
+from sundog.core.ledger.effects import Stored
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link.codec import FrameError, pack, unpack
 

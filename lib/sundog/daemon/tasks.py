@@ -3,7 +3,7 @@ import asyncio
 import threading
 from typing import Any, Callable, Coroutine, Set
 
-from sundog.fence.device import no_thread
+from sundog.errors import NoThread
 
 
 class Tasks:
@@ -61,5 +61,5 @@ def in_thread(loop: asyncio.AbstractEventLoop, call: Callable[[], Any]) -> "asyn
     try:
         threading.Thread(target=run, daemon=True, name="task").start()
     except RuntimeError as error:
-        answer.set_exception(no_thread(error))
+        answer.set_exception(NoThread(error))
     return answer

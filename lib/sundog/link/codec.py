@@ -1,7 +1,8 @@
 """Dataclasses to bytes and back: compact JSON, positional fields, decoded strictly by their type annotations.
 
 A class travels as the list of its fields in order of declaration; the body of a frame has its class name in front.
-What does not fit the annotation exactly is a FrameError: nothing is converted, guessed or left out.
+What does not fit the annotation exactly is a FrameError: nothing is converted or guessed. Left out are the last fields
+alone, those that a later format has added (core/ledger/formats.py), while they hold their defaults.
 """
 import collections.abc
 import json
@@ -12,9 +13,10 @@ import typing
 import zlib
 from dataclasses import MISSING, fields, is_dataclass
 from functools import lru_cache
-from typing import Any, Callable, Dict, Sequence, Tuple
+from typing import Any, Callable, Dict, Mapping, Optional, Sequence, Tuple
 
-from sundog.core import frames
+from sundog.core.ledger import formats, frames
+from sundog.core.ledger.ledger import Ledger
 from sundog.errors import SundogError
 
 Decode = Callable[[Any], Any]
@@ -27,6 +29,9 @@ LARGEST = 8 << 20
 #: What a datagram of 1200 bytes holds beside its header, names and MAC. Every path carries as much whole (RFC 9000,
 #: section 14); what is larger may be lost each time, where fragments are dropped or a switch has no jumbo frames.
 ROOM = 1050
+#: A longer text is compressed harder: the ledger of 500 groups has to fit into a slot of a vote disk.
+_LONG = 32 << 10
+_REMEMBERED = 4                         # ledgers
 _PLAIN, _PACKED = b"j", b"z"
 _BODIES: Dict[str, type] = {kind.__name__: kind for kind in typing.get_args(frames.Body)}
 
@@ -57,13 +62,29 @@ def pack_body(body: frames.Body) -> bytes:
     return _written([type(body).__name__, _plain(body)])
 
 
+class BodyPacker:
+    """Packs a body with a ledger once, though it goes to every node in turn: with 500 groups each time costs 10 ms."""
+
+    def __init__(self) -> None:
+        self._last: Tuple[Optional[frames.Body], bytes] = (None, b"")
+
+    def pack(self, body: frames.Body) -> bytes:
+        if not isinstance(body, frames.LedgerIs) and not (isinstance(body, frames.Write) and body.block.ledger):
+            return pack_body(body)
+        if body != self._last[0]:
+            self._last = (body, pack_body(body))
+        return self._last[1]
+
+
 def _written(plain: Any) -> bytes:
     text = _ENCODER.encode(plain).encode()
-    return _PACKED + zlib.compress(text, 1) if len(text) >= ROOM else _PLAIN + text
+    if len(text) < ROOM:
+        return _PLAIN + text
+    return _PACKED + zlib.compress(text, 1 if len(text) < _LONG else 6)
 
 
 def unpack_body(packed: bytes) -> frames.Body:
-    """One of the bodies of core/frames.py. Raises FrameError."""
+    """One of the bodies of core/ledger/frames.py. Raises FrameError."""
     beat = _BEAT.fullmatch(packed)
     if beat is not None:
         kind, seq, sent_at, rest = beat.groups()
@@ -85,7 +106,8 @@ _BEAT = re.compile(rb'j\["(Heartbeat|Grant)",\[(0|[1-9]\d{0,17}),((?:0|[1-9]\d{0
 @lru_cache(maxsize=256)
 def _rest(kind: bytes, text: bytes) -> Sequence[Any]:
     """What follows the number and the time in such a body. Raises FrameError, each time anew."""
-    return _fixed(_parts(_BODIES[kind.decode()])[2:])(_parse(_PLAIN + b"[" + text + b"]"))  # type: ignore[no-any-return]
+    parts, least = _parts(_BODIES[kind.decode()])
+    return _fixed(parts[2:], least - 2)(_parse(_PLAIN + b"[" + text + b"]"))     # type: ignore[no-any-return]
 
 
 _BARE = frozenset((str, int, float, bool, type(None)))
@@ -107,7 +129,39 @@ def _form(kind: Any) -> Callable[[Any], Any]:
     if len(names) == 1:
         return lambda value: [_plain(getattr(value, *names))]
     read = operator.attrgetter(*names)
-    return lambda value: _listed(read(value))
+    defaults = formats.added(kind)
+    if kind is Ledger:
+        return _remembering(_grown(read, defaults))
+    return _grown(read, defaults) if defaults else lambda value: _listed(read(value))
+
+
+def _remembering(form: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    """One frozen ledger is stored, sent, and written to vote disks at every beat. Threads share the memory."""
+    recent: Tuple[Tuple[Any, Any], ...] = ()
+
+    def plain(value: Any) -> Any:
+        nonlocal recent
+        found = next((pair for pair in recent if pair[0] is value), None)
+        if found is None:
+            found = (value, form(value))
+            recent = (found, *recent[:_REMEMBERED - 1])
+        return found[1]
+    return plain
+
+
+def _grown(read: Callable[[Any], Tuple[Any, ...]], defaults: Mapping[str, Any]) -> Callable[[Any], Any]:
+    """Without the last of the added fields, as long as they hold their defaults."""
+    last = tuple(defaults.values())[::-1]
+
+    def plain(value: Any) -> Any:
+        values = read(value)
+        kept = len(values)
+        for default in last:
+            if values[kept - 1] != default:
+                break
+            kept -= 1
+        return _listed(values[:kept])
+    return plain
 
 
 def _listed(values: Sequence[Any]) -> Sequence[Any]:
@@ -201,9 +255,12 @@ def _sequence(item: Decode) -> Decode:
     return decode
 
 
-def _fixed(items: Tuple[Decode, ...]) -> Decode:
+def _fixed(items: Tuple[Decode, ...], least: Optional[int] = None) -> Decode:
+    """`least`: how many there are at least; None: all of them."""
+    fewest = len(items) if least is None else least
+
     def decode(plain: Any) -> Tuple[Any, ...]:
-        if type(plain) is not list or len(plain) != len(items):
+        if type(plain) is not list or not fewest <= len(plain) <= len(items):
             raise garbage(f"list of {len(items)} expected")
         return tuple([item(one) for item, one in zip(items, plain)])
     return decode
@@ -218,22 +275,22 @@ def _mapping(item: Decode) -> Decode:
 
 
 @lru_cache(maxsize=None)
-def _parts(kind: Any) -> Tuple[Decode, ...]:
-    """For each field of the dataclass."""
+def _parts(kind: Any) -> Tuple[Tuple[Decode, ...], int]:
+    """One for each field of the dataclass, and how many of them are there in any format."""
     hints = typing.get_type_hints(kind)
     parts = []
     for field in fields(kind):
         part = decoder(hints[field.name])
         # A default of None outside Optional is read as empty by the core and travels as null.
         parts.append(_optional(part) if field.default is not MISSING and field.default is None else part)
-    return tuple(parts)
+    return tuple(parts), len(parts) - len(formats.added(kind))
 
 
 def _dataclass(kind: Any) -> Decode:
-    parts = _parts(kind)
+    parts, least = _parts(kind)
 
     def decode(plain: Any) -> Any:
-        if type(plain) is not list or len(plain) != len(parts):
+        if type(plain) is not list or not least <= len(plain) <= len(parts):
             raise garbage(f"{kind.__name__} expected")
         return kind(*[part(one) for part, one in zip(parts, plain)])
     return decode

@@ -11,8 +11,9 @@ import struct
 from functools import lru_cache
 from typing import NamedTuple, Optional
 
-from sundog.core.frames import Body
+from sundog.core.ledger.frames import Body
 from sundog.link.codec import FrameError, garbage, unpack_body
+from sundog.link.key import accepted
 
 MAGIC = b"SDOG"
 VERSION = 1
@@ -61,6 +62,11 @@ def seal(frame: Frame, cluster: bytes, key: bytes) -> bytes:
     return text + mac(key, text)
 
 
+def named_cluster(datagram: bytes) -> bytes:
+    """The cluster that a datagram claims to be of; `unseal` checks it."""
+    return datagram[len(MAGIC) + 1:len(MAGIC) + 9]
+
+
 def unseal(datagram: bytes, cluster: bytes, key: bytes) -> Frame:
     """The frame in `datagram`, its body still packed. Raises FrameError: garbage, unknown (another cluster) or key."""
     if len(datagram) < _HEAD.size + _MAC or datagram[:4] != MAGIC:
@@ -71,7 +77,7 @@ def unseal(datagram: bytes, cluster: bytes, key: bytes) -> Frame:
     if theirs != cluster:
         raise FrameError("unknown", "frame of another cluster")
     text = datagram[:-_MAC]
-    if not hmac.compare_digest(mac(key, text), datagram[-_MAC:]):
+    if not any(hmac.compare_digest(mac(one, text), datagram[-_MAC:]) for one in accepted(key)):
         raise FrameError("key", "the frame's authentication does not match")
     body_at = _HEAD.size + name_size + boot_size
     if body_at > len(text):

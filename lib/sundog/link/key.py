@@ -1,8 +1,11 @@
 """Secrets, each in a file that only its owner can read: the cluster's key (32 random bytes, base64), and passwords."""
 import base64
 import binascii
+import contextlib
+import hmac
 import os
 import stat
+from typing import Tuple
 
 from sundog.errors import ConfigProblem
 
@@ -10,12 +13,32 @@ KEY_BYTES = 32
 _LARGEST = 4096
 
 
-def load_key(path: str) -> bytes:
-    """The key in `path`. Raises ConfigProblem when it is absent, readable by others, or not 32 bytes of base64."""
+class Key(bytes):
+    """The cluster's key. While it is being changed `also` has the other one, which is accepted and not used."""
+    also: Tuple[bytes, ...] = ()
+
+
+def accepted(key: bytes) -> Tuple[bytes, ...]:
+    """All keys that count, the own one first."""
+    return (bytes(key), *getattr(key, "also", ()))
+
+
+def load_key(path: str) -> Key:
+    """The key in `path`, and the other one where there are two lines. Raises ConfigProblem when there is none, when
+    others can read it, or when it is not 32 bytes of base64."""
     make = f"make one with: (umask 077; openssl rand -base64 32 > {path}), the same on every node"
-    text = _owned(f"key file {path}", path, make)
+    lines = _owned(f"key file {path}", path, make).split()
+    if len(lines) > 2:
+        raise ConfigProblem(f"key file {path}: {len(lines)} keys", "there are two at most, while the key changes")
+    keys = [_key(path, line, make) for line in lines or [b""]]
+    key = Key(keys[0])
+    key.also = tuple(keys[1:])
+    return key
+
+
+def _key(path: str, line: bytes, make: str) -> bytes:
     try:
-        key = base64.b64decode(text.strip(), validate=True)
+        key = base64.b64decode(line, validate=True)
     except binascii.Error:
         raise ConfigProblem(f"key file {path}: not base64", make) from None
     if len(key) != KEY_BYTES:
@@ -23,16 +46,43 @@ def load_key(path: str) -> bytes:
     return key
 
 
+def written(key: bytes) -> bytes:
+    """The text of a key file."""
+    return b"".join(base64.b64encode(one) + b"\n" for one in accepted(key))
+
+
+def witness_key(key: bytes, holder: str) -> bytes:
+    """What a witness is given, by its name in the configuration: it cannot speak as a node with that, nor to another
+    witness."""
+    return hmac.digest(key, b"key of the witness " + holder.encode(), "sha256")
+
+
+def must_be_ours(path: str) -> None:
+    """Raises ConfigProblem when the key file belongs to a user who is neither root nor who runs this: he can read it.
+
+    Apart from load_key: a cluster that runs must not stop for it.
+    """
+    with contextlib.suppress(FileNotFoundError):
+        owner = os.stat(path).st_uid
+        if owner not in (0, os.geteuid()):
+            raise ConfigProblem(f"key file {path} belongs to user {owner}, who can read it", f"chown root {path}")
+
+
 def password_of(path: str) -> str:
     """The first line of `path`, with its blanks. Raises ConfigProblem when there is none, or others can read it."""
     make = f"write the password into it: (umask 077; cat > {path})"
     try:
-        line = _owned(f"password file {path}", path, make).split(b"\n")[0].rstrip(b"\r").decode()
+        line = _owned(f"password file {path}", path, make).split(b"\n")[0].rstrip(b"\r").decode("utf-8-sig")
     except UnicodeDecodeError:
         raise ConfigProblem(f"password file {path}: it is not UTF-8", make) from None
     if not line:
         raise ConfigProblem(f"password file {path}: its first line is empty", make)
     return line
+
+
+def must_be_private(path: str) -> None:
+    """Raises ConfigProblem when there is no such file, or others can read it."""
+    _owned(f"file {path}", path, f"write the private key into it: (umask 077; cat > {path})")
 
 
 def _owned(name: str, path: str, make: str) -> bytes:

@@ -8,14 +8,15 @@ import errno
 import os
 import socket
 from collections import Counter
-from typing import Any, Callable, Dict, Iterator, Optional, Set, Tuple
+from typing import Any, Callable, Dict, Iterator, Mapping, Optional, Set, Tuple
 
-from sundog.config import paths
 from sundog.config.model import Cluster, NodeSpec, SerialLink
-from sundog.core.events import Heard
-from sundog.core.frames import Body, Refused, Write
-from sundog.link.codec import FrameError, pack_body
-from sundog.link.frame import NO_SESSION, Frame, cluster_id, seal, unseal
+from sundog.config.sections import paths
+from sundog.core.ledger.events import Heard
+from sundog.core.ledger.frames import Body, Refused, Write
+from sundog.link.cluster_ids import ClusterIds
+from sundog.link.codec import BodyPacker, FrameError
+from sundog.link.frame import NO_SESSION, Frame, named_cluster, seal, unseal
 from sundog.link.gate import FIRST, GREET, NEW, Gate, Run
 from sundog.link.pace import Pace
 from sundog.link.parts import cut
@@ -26,6 +27,7 @@ _MOST_AT_ONCE = 64
 _BUFFER = 1 << 18
 #: So many datagrams are known again when their copies come over other links: what 32 nodes send in a beat, twice.
 _COPIES = 256
+_LAST_WORDS = b"w"                      # no packed body and no part begins so
 _MOST_TOLD = 16                         # addresses, which can be forged
 
 Deliver = Callable[..., None]           # of Heard, in order; no fewer than one
@@ -51,9 +53,9 @@ class Lan:
         self.loop, self.cluster, self.name, self.key = loop, cluster, name, key
         self.boot_id, self.incarnation = boot
         self.deliver, self.tell = deliver, tell
-        # Two values of L in one cluster would make leases of one host outlast what another one waits for.
-        self.id = cluster_id(f"{cluster.name}, L {cluster.timing.timeout_s:g} s")
+        self.ids = ClusterIds(cluster)
         self.gate = Gate(os.urandom(8))
+        self.last_words: Callable[[str, bytes], None] = lambda sender, packed: None
         self.received = 0
         self.sent = 0
         self.dropped: Counter[str] = Counter()
@@ -62,13 +64,55 @@ class Lan:
         self._sockets: Dict[str, socket.socket] = {}
         self._retries: Dict[str, asyncio.TimerHandle] = {}
         self._told: Dict[str, str] = {}
+        self._packer = BodyPacker()
         self._pace = Pace(cluster.timing.beat_s)
         self._polling: Optional[asyncio.TimerHandle] = None
         self._strangers: Set[str] = set()               # addresses that were told of
         self._copies: Dict[bytes, Frame] = {}           # authentic datagrams that came lately
-        self._lines = {link.name: self._line(link, link.devices[name]) for link in cluster.links.values()
-                       if isinstance(link, SerialLink) and name in link.devices}
-        self._peers = {peer: dict(self._paths(spec)) for peer, spec in cluster.nodes.items() if peer != name}
+        self._lines: Dict[str, SerialLine] = {}
+        self._peers: Dict[str, Dict[str, Any]] = {}
+        self._find()
+
+    def _find(self) -> None:
+        """The serial lines and the peers of the configuration; those that stay are kept."""
+        named = {link.name: link for link in self.cluster.links.values()
+                 if isinstance(link, SerialLink) and self.name in link.devices}
+        for gone in self._lines.keys() - named.keys():
+            self._lines.pop(gone).close()
+        for name, link in named.items():
+            if name not in self._lines:
+                self._lines[name] = self._line(link, link.devices[self.name])
+        self._peers = {peer: dict(self._paths(spec)) for peer, spec in self.cluster.nodes.items() if peer != self.name}
+
+    def follow(self, cluster: Cluster) -> None:
+        """Another configuration is in force: links and nodes that stay as they were are not disturbed."""
+        old, known, self.cluster = self.cluster, self._peers, cluster
+        self.ids.follow(cluster)
+        for name in [name for name in self._lines if cluster.links.get(name) != old.links[name]]:
+            self._lines.pop(name).close()
+        lines = set(self._lines)
+        self._find()
+        self._reseat(paths.seats(old, self.name), paths.seats(cluster, self.name))
+        for name in self._lines.keys() - lines:
+            self._lines[name].open()
+        for peer, ways in self._peers.items():
+            for link, _ in ways.items() - known.get(peer, {}).items():
+                for run in self.gate.known(peer):
+                    run.sources.pop(link, None)
+                self.greet(link, peer)
+
+    def _reseat(self, old: Mapping[str, Tuple[str, int]], new: Mapping[str, Tuple[str, int]]) -> None:
+        for link, _ in old.items() - new.items():
+            self._told.pop(link, None)
+            if link in self._retries:
+                self._retries.pop(link).cancel()
+            if link in self._sockets:
+                self._unbind(link)
+        for link, seat in new.items() - old.items():
+            self._bind(link, seat)
+
+    def retime(self, beat_s: float) -> None:
+        self._pace.retime(beat_s)
 
     def _line(self, link: SerialLink, device: str) -> SerialLine:
         def deliver(datagram: bytes) -> None:
@@ -195,18 +239,22 @@ class Lan:
         self.received += 1
         try:
             frame = self._unseal(datagram)
-            if frame.sender not in self._peers:
-                raise FrameError("unknown", f"{frame.sender} is no other node of this cluster")
+            if frame.sender == self.name:
+                raise FrameError("unknown", f"{frame.sender} is this node")
             verdict = self.gate.admit(self.loop.time(), link, source, frame)
-            body = self.gate.joined(frame).body if verdict in (NEW, FIRST) else None
+            new, last = verdict in (NEW, FIRST), frame.packed.startswith(_LAST_WORDS)
+            body = self.gate.joined(frame).body if new and not last else None
         except FrameError as error:
             self.dropped[error.reason] += 1
             if error.reason in ("key", "unknown"):
                 self._say_stranger(link, source, error.reason)
             return None
         if verdict in (GREET, FIRST):
-            self._hello(link, source, frame.session)
-        if verdict == GREET:
+            self._hello(frame.sender, link, source, frame.session)
+        if new and last:
+            self.last_words(frame.sender, frame.packed[1:])
+        # Last words are no sign of life: the takeover would wait for them.
+        if verdict == GREET or last:
             return None
         return Heard(link, frame.sender, frame.boot_id, frame.incarnation, body)
 
@@ -220,7 +268,7 @@ class Lan:
         if reason == "unknown":
             node = next((peer for peer, ways in self._peers.items()
                          if link in ways and address in (ways[link], ways[link][0])), None)
-            if node is not None:
+            if node is not None and not self.ids.by_ledger:
                 self._strangers.add(address)
                 self.tell("WRONG-CLUSTER", "error", f"link {link}: {node} sends frames of another cluster, or has "
                           "another timing.timeout: give both the same cluster.yaml, and restart the coordinator there")
@@ -233,7 +281,9 @@ class Lan:
         """The frame in it. The same bytes over another link are as authentic as they were over the first."""
         frame = self._copies.pop(datagram, None)
         if frame is None:
-            frame = self._copies[datagram] = unseal(datagram, self.id, self.key)
+            named = named_cluster(datagram)
+            frame = self._copies[datagram] = unseal(datagram, self.ids.expected(named), self.key)
+            self.ids.heard(frame.sender, named)
             if len(self._copies) > _COPIES:
                 del self._copies[next(iter(self._copies))]
         return frame
@@ -245,24 +295,29 @@ class Lan:
 
         Raises FrameTooLarge.
         """
-        if to not in self._peers:
-            return
         # A refusal is for one boot: the rightful bearer of the name must not get it.
         runs = self.gate.known(to, (body.boot_id or None) if isinstance(body, Refused) else None)
         if not runs:
-            for link in self._peers[to]:
+            for link in self._peers.get(to, ()):
                 self.greet(link, to)
             return
-        packed = pack_body(body)
+        packed = self._packer.pack(body)
         for run in runs:
             self._send_run(to, run, packed, type(body).__name__)
         if isinstance(body, Write):
             self._pace.wrote(self.loop.time())
             self._look_sooner()
 
+    def send_last_words(self, kind: str, packed: bytes) -> None:
+        """To every node, beside the core (daemon/guard/last_words.py). `packed` must fit one datagram."""
+        for peer in self._peers:
+            for run in self.gate.known(peer):
+                self._send_run(peer, run, _LAST_WORDS + packed, kind)
+
     def _send_run(self, to: str, run: Run, packed: bytes, kind: str) -> None:
-        datagrams = [seal(self._frame(run.session, part), self.id, self.key) for part in cut(packed)]
-        for link, configured in self._peers[to].items():
+        datagrams = [seal(self._frame(run.session, part), self.ids.to(to), self.key) for part in cut(packed)]
+        # One that our configuration does not have is answered where it speaks from.
+        for link, configured in (self._peers.get(to) or run.sources).items():
             self._put(link, run.sources.get(link, configured), kind, *datagrams)
 
     def hail(self, to: str) -> None:
@@ -277,10 +332,10 @@ class Lan:
         """A hello over one link, to one peer or all: the answer brings the peer's session."""
         for peer, ways in self._peers.items():
             if link in ways and to in (None, peer):
-                self._hello(link, ways[link], NO_SESSION)
+                self._hello(peer, link, ways[link], NO_SESSION)
 
-    def _hello(self, link: str, address: Any, echo: bytes) -> None:
-        self._put(link, address, "", seal(self._frame(echo, b""), self.id, self.key))
+    def _hello(self, to: str, link: str, address: Any, echo: bytes) -> None:
+        self._put(link, address, "", seal(self._frame(echo, b""), self.ids.to(to), self.key))
 
     def _frame(self, echo: bytes, packed: bytes) -> Frame:
         self._seq += 1

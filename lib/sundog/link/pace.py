@@ -18,6 +18,9 @@ class Pace:
         self._since = self._wrote_at = self._beats_at = _NEVER
         self._count = 0                 # of wake-ups, or of datagrams found, since then
 
+    def retime(self, beat_s: float) -> None:
+        self._beat_s = beat_s
+
     def wrote(self, now: float) -> None:
         """A vote holder was written to."""
         self._wrote_at = now

@@ -1,4 +1,4 @@
-"""A serial line between two nodes as heartbeat path: 8N1 over pyserial, packets that survive noise.
+"""A serial line between two nodes as heartbeat path: packets that survive noise.
 
 A datagram travels in pieces of at most 400 bytes. A piece is: datagram number, index, count, bytes, CRC-32 of all
 that; 0x7E before and after it, 0x7E and 0x7D inside it as 0x7D and the byte xor 0x20 (byte stuffing of RFC 1662,
@@ -14,12 +14,9 @@ import termios
 import zlib
 from collections import Counter
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Callable, Dict, List, Optional, Tuple
+from typing import Callable, Dict, List, Optional, Tuple
 
-from sundog.errors import ConfigProblem
-
-if TYPE_CHECKING:
-    import serial
+from sundog.link import port
 
 PIECE = 400
 #: The largest message that a line carries: some seconds of it.
@@ -30,14 +27,8 @@ _CRC = struct.Struct(">I")
 _LONGEST_PACKET = 2 * (_HEAD.size + PIECE + _CRC.size)
 _AGAIN_S = 1.0
 _MOST_PARTIAL = 4
-#: What pyserial opens beside the device, by its attributes.
-_PIPES = ("pipe_abort_read_r", "pipe_abort_read_w", "pipe_abort_write_r", "pipe_abort_write_w")
 
 Tell = Callable[[str, str, str], None]  # code, severity, text
-
-
-class NoPyserial(ConfigProblem):
-    """A serial link is configured and pyserial is not installed."""
 
 
 def stuffed(packet: bytes) -> bytes:
@@ -176,7 +167,7 @@ class SerialLine:
         self.loop, self.name, self.device, self.speed = loop, name, device, speed
         self.deliver, self.opened, self.tell, self.unsent = deliver, opened, tell, unsent
         self.receiver = Receiver()
-        self._port: "Optional[serial.Serial]" = None
+        self._port: Optional[int] = None                # a descriptor
         self._outbox = Outbox()
         self._writing = b""
         self._retry: Optional[asyncio.TimerHandle] = None
@@ -185,19 +176,17 @@ class SerialLine:
     def open(self) -> None:
         """Open the device; one that is not there or fails is tried again each second."""
         self._retry = None
-        serial = _pyserial()
         try:
-            self._port = serial.Serial(self.device, self.speed, timeout=0, write_timeout=0, exclusive=True)
+            self._port = port.opened(self.device, self.speed)
         except (OSError, ValueError, NotImplementedError, termios.error) as error:
-            # SerialException is an OSError, and may have a number; termios.error is none, and has number and text.
-            known = isinstance(error, OSError) and error.errno
-            self._failed(os.strerror(known) if known else str(error.args[-1] if error.args else error))
+            # termios.error is no OSError, and has number and text.
+            self._failed(str(error.args[-1] if error.args else error))
             return
         if self._trouble:
             self._trouble = ""
             self.tell("LINK-BOUND", "notice", f"link {self.name}: {self.device} is there now")
         self.receiver.begin()
-        self.loop.add_reader(self._port.fileno(), self._readable)
+        self.loop.add_reader(self._port, self._readable)
         self.opened()
 
     def close(self) -> None:
@@ -206,17 +195,12 @@ class SerialLine:
         self._shut()
 
     def _shut(self) -> None:
-        port, self._port = self._port, None
-        if port is None:
+        fd, self._port = self._port, None
+        if fd is None:
             return
-        fd = port.fileno()
         self.loop.remove_reader(fd)
         self.loop.remove_writer(fd)
-        # Not port.close(): it waits until the line has taken what is written, which a pulled cable never does.
-        port.fd, port.is_open = None, False
-        os.close(fd)
-        for pipe in _PIPES:
-            os.close(getattr(port, pipe))
+        port.closed(fd)
         self._outbox.clear()
         self._writing = b""
 
@@ -243,18 +227,18 @@ class SerialLine:
         return True
 
     def _writable(self) -> None:
-        port = self._port
-        if port is None:
+        fd = self._port
+        if fd is None:
             return
         while True:
             self._writing = self._writing or self._outbox.take()
             if not self._writing:
-                self.loop.remove_writer(port.fileno())
+                self.loop.remove_writer(fd)
                 return
             try:
-                self._writing = self._writing[os.write(port.fileno(), self._writing):]
+                self._writing = self._writing[os.write(fd, self._writing):]
             except BlockingIOError:
-                self.loop.add_writer(port.fileno(), self._writable)
+                self.loop.add_writer(fd, self._writable)
                 return
             except OSError as error:
                 self._failed(error.strerror or "unknown")
@@ -263,7 +247,7 @@ class SerialLine:
     def _readable(self) -> None:
         assert self._port is not None
         try:
-            data = os.read(self._port.fileno(), 4096)
+            data = os.read(self._port, 4096)
         except BlockingIOError:
             return
         except OSError as error:
@@ -274,12 +258,3 @@ class SerialLine:
             return
         for datagram in self.receiver.feed(data):
             self.deliver(datagram)
-
-
-def _pyserial() -> Any:
-    try:
-        import serial
-    except ImportError:
-        raise NoPyserial("a serial link is configured, and pyserial is not installed",
-                         "pip install pyserial, or take the link out of the configuration") from None
-    return serial

@@ -2,27 +2,38 @@
 
 Blocking, with a deadline for each exchange: runs in a thread of its own.
 """
+import hmac
 import socket
 import time
 from typing import Optional, Tuple
 
-from sundog.core.frames import Block
+from sundog.core.ledger.frames import Block
 from sundog.errors import SundogError
-from sundog.link import proof, witness_messages
+from sundog.link import witness_messages
 from sundog.link.codec import FrameError, pack, unpack
-from sundog.link.passive import HolderFailed, HolderRefused, Passive
-from sundog.link.proof import LENGTH, NotProven, Seal
+from sundog.link.frame import mac
+from sundog.link.holder import HolderFailed, HolderRefused, Passive
+from sundog.link.key import accepted, witness_key
+from sundog.link.tcp import proof
+from sundog.link.tcp.proof import LENGTH, NotProven, Seal
 
 _FIRST_PAUSE_S = 0.1
 _LONGEST_PAUSE_S = 2.0
+_MAC = 32
 
 
 class Witness(Passive):
-    """`within_s`: how long an exchange may take, connecting included."""
+    """`within_s`: how long an exchange may take, connecting included; `holder`: its name in the configuration.
 
-    def __init__(self, address: str, port: int, cluster: str, name: str, key: bytes, within_s: float) -> None:
+    A witness has a key of its own, made from the cluster's, or the cluster's as those of the first release have. What
+    is written to one with its own is sealed with a key that it has not got: it can keep blocks, and make none.
+    """
+
+    def __init__(self, address: str, port: int, cluster: str, name: str, key: bytes, within_s: float,
+                 holder: str = "") -> None:
         self.address, self.port, self.cluster, self.name, self.key = address, port, cluster, name, key
-        self.within_s = within_s
+        self.within_s, self.holder = within_s, holder
+        self._sealing = b""                             # of the blocks; b"": they are not sealed
         self.where = f"witness {address} port {port}"
         self._sock: Optional[socket.socket] = None
         self._out: Seal
@@ -40,7 +51,7 @@ class Witness(Passive):
         try:
             if self._sock is None:
                 self._connect(end)
-            asked = witness_messages.request(self._reached, None if block is None else pack(block))
+            asked = witness_messages.request(self._reached, None if block is None else self._sealed(pack(block)))
             self._send(proof.framed(self._out.seal(asked)), end)
             raw = self._receive(end)
             if raw[:1] == proof.REFUSAL:
@@ -69,9 +80,17 @@ class Witness(Passive):
         self.life, self._reached = kept.life, kept.number
         return tuple(self._block(name, raw) for name, raw in kept.blocks.items())
 
+    def _sealed(self, text: bytes) -> bytes:
+        return mac(self._sealing, text) + text if self._sealing else text
+
     def _block(self, name: str, raw: bytes) -> Block:
+        text = raw[_MAC:] if self._sealing else raw
+        if not hmac.compare_digest(self._sealed(text), raw):
+            raise HolderRefused(f"{self.where}: the block of {name} was not made with the cluster's key",
+                                f"if the witness was given another key: stop it, remove the folder of {self.cluster} "
+                                "in its directory, start it: it comes back with a new life")
         try:
-            block: Block = unpack(Block, raw)
+            block: Block = unpack(Block, text)
         except FrameError as error:
             raise HolderRefused(f"{self.where}: the block of {name} is of another version of Sundog ({error})",
                                 "run the same version on every node") from None
@@ -89,15 +108,26 @@ class Witness(Passive):
         challenged = self._receive(end)
         if challenged[:1] == proof.REFUSAL:
             raise HolderRefused(f"{self.where} refuses: {proof.printable(challenged[1:])}")
+        key = self._shared(said, challenged)
         try:
-            self._send(proof.framed(proof.answer(self.key, said, challenged, self.name)), end)
+            self._send(proof.framed(proof.answer(key, said, challenged, self.name)), end)
         except NotProven as error:
             self._send(proof.refusal(f"node {self.name}: {error}"), end)
             raise HolderRefused(f"{self.where}: {error}",
-                                f"put the same key file on every node and on the witness, under clusters.{self.cluster}"
-                                ) from None
-        self._out, self._in = proof.seals(self.key, said, challenged, self.name)
+                                f"put the same key file on every node, and what 'sundog key witness {self.holder} "
+                                f"FILE' writes on the witness, under clusters.{self.cluster}") from None
+        self._out, self._in = proof.seals(key, said, challenged, self.name)
         self._pause_s = 0.0
+
+    def _shared(self, said: bytes, challenged: bytes) -> bytes:
+        """The key that the witness has proven to have, or any of ours."""
+        for one in accepted(self.key):
+            own = witness_key(one, self.holder)
+            if proof.proves(own, said, challenged):
+                self._sealing = hmac.digest(one, b"block of a witness", "sha256")
+                return own
+        self._sealing = b""
+        return next((one for one in accepted(self.key) if proof.proves(one, said, challenged)), self.key)
 
     def _send(self, raw: bytes, end: float) -> None:
         assert self._sock is not None

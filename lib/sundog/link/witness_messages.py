@@ -8,7 +8,7 @@ import struct
 from dataclasses import dataclass
 from typing import Mapping, Optional, Tuple
 
-from sundog.link.proof import NotProven
+from sundog.link.tcp.proof import NotProven
 
 LIFE = 16                               # characters
 _REQUEST = struct.Struct(">Q?")

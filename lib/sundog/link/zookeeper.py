@@ -9,19 +9,18 @@ Blocking, with a deadline for each exchange. kazoo is imported when it is needed
 """
 import hmac
 import json
-import logging
-import threading
 import time
 from dataclasses import dataclass, replace
 from typing import Any, Dict, Optional, Tuple
 
 from sundog.config.model import ZooKeeperHolder
-from sundog.core import paxos
-from sundog.core.frames import Block
+from sundog.core.ledger.frames import Block
+from sundog.core.vote import paxos
 from sundog.errors import ConfigProblem
 from sundog.link.codec import FrameError, pack, unpack
-from sundog.link.key import password_of
-from sundog.link.passive import HolderFailed, HolderRefused, Passive
+from sundog.link.ensemble import Ensemble, login_of, tls_of
+from sundog.link.holder import HolderFailed, HolderRefused, Passive
+from sundog.link.key import accepted
 
 LARGEST = 1000 * 1000                   # ZooKeeper's jute.maxbuffer is 1 MiB
 FORMAT = 1
@@ -46,7 +45,7 @@ def require_kazoo() -> None:
 class ZooKeeper(Passive):
     """`within_s`: how long an exchange may take. `anew`: the node knows of no ledger, so the path may be made.
 
-    Raises ConfigProblem when kazoo or the password is not there.
+    Raises ConfigProblem when kazoo, the password or a certificate is not there.
     """
 
     def __init__(self, holder: ZooKeeperHolder, cluster: str, key: bytes, within_s: float, anew: bool = True) -> None:
@@ -54,14 +53,17 @@ class ZooKeeper(Passive):
         self.anew = anew
         self.holder, self.cluster, self.key, self.within_s = holder, cluster, key, within_s
         self.where = f"ZooKeeper {', '.join(holder.servers)}"
-        self._auth = [("digest", f"{holder.user}:{password_of(holder.password_file)}")] if holder.user else []
+        login_of(holder)
+        tls_of(holder)
+        self._ensemble = Ensemble(holder, within_s)
         self._blocks_at = holder.path + "/blocks"
-        self._client: Any = None
+        self._client: Any = None                        # of the session that was used last
+        self._known = False                             # is the path ours, by that session?
         self._version: Optional[int] = None             # of the znode as `_blocks` has it
         self._blocks: Dict[str, Block] = {}
 
     def exchange(self, block: Optional[Block]) -> Tuple[Block, ...]:
-        from kazoo.exceptions import BadVersionError, KazooException, NoNodeError
+        from kazoo.exceptions import BadVersionError, KazooException, NoAuthError, NoNodeError
         from kazoo.handlers.threading import KazooTimeoutError
         end = time.monotonic() + self.within_s
         try:
@@ -82,32 +84,20 @@ class ZooKeeper(Passive):
             raise self._gone() from None
         except (KazooException, KazooTimeoutError) as error:
             self._version = None
-            if isinstance(error, KazooTimeoutError) and self._client.connected:
-                # A server that says nothing: another one may. kazoo itself waits for most of the session's timeout.
-                self.close()
+            if self._ensemble.session is not None and not isinstance(error, NoAuthError):
+                # A server that is silent, gone, or refused the login for good: another one may answer.
+                self._ensemble.pass_on()
             raise self._failed(error) from None
 
     def close(self) -> None:
-        if self._client is not None:
-            client, self._client = self._client, None
-            # It waits for the server to say good-bye.
-            threading.Thread(target=_end, args=(client,), name="zookeeper-end", daemon=True).start()
+        self._ensemble.close()
 
     # ---- the session
 
     def _connect(self, end: float) -> None:
-        from kazoo.client import KazooClient
-        from kazoo.handlers.threading import KazooTimeoutError
-        if self._client is None:
-            logging.getLogger("kazoo").addHandler(logging.NullHandler())
-            self._client = KazooClient(",".join(self.holder.servers), timeout=max(4.0, 2 * self.within_s),
-                                       auth_data=self._auth, connection_retry={"max_tries": -1, "max_delay": 1.0})
-            self._started = self._client.start_async()
-            self._known = False
-        self._started.wait(max(0.001, end - time.monotonic()))
-        if not self._client.connected:
-            # Nothing is queued for a session that is not there: it would be written whenever it comes.
-            raise KazooTimeoutError("no connection to any server")
+        client = self._ensemble.client(end)
+        if client is not self._client:
+            self._client, self._known = client, False
         if not self._known:
             self._must_be_ours(end)
             self._known = True
@@ -145,7 +135,7 @@ class ZooKeeper(Passive):
 
     def _acl(self) -> Any:
         from kazoo.security import CREATOR_ALL_ACL, OPEN_ACL_UNSAFE
-        return CREATOR_ALL_ACL if self._auth else OPEN_ACL_UNSAFE
+        return CREATOR_ALL_ACL if self.holder.user else OPEN_ACL_UNSAFE
 
     def _judge(self, found: bytes) -> None:
         path = self.holder.path
@@ -185,11 +175,11 @@ class ZooKeeper(Passive):
         if len(text) + _MAC > LARGEST:
             raise HolderFailed(f"{self.where}: {len(text)} bytes are more than a znode holds",
                                "make the configuration smaller: fewer groups in one cluster")
-        return self._mac(text) + text
+        return self._mac(text, self.key) + text
 
     def _opened(self, raw: bytes) -> Slots:
         mac, text = raw[:_MAC], raw[_MAC:]
-        if not hmac.compare_digest(self._mac(text), mac):
+        if not any(hmac.compare_digest(self._mac(text, one), mac) for one in accepted(self.key)):
             raise HolderRefused(f"{self.where}: {self._blocks_at} was written with another key",
                                 "put the same key file on every node; see who else may write there")
         try:
@@ -199,8 +189,8 @@ class ZooKeeper(Passive):
                                 "run the same version on every node") from None
         return slots
 
-    def _mac(self, text: bytes) -> bytes:
-        return hmac.digest(self.key, b"znode " + self.cluster.encode() + b"\0" + text, "sha256")
+    def _mac(self, text: bytes, key: bytes) -> bytes:
+        return hmac.digest(key, b"znode " + self.cluster.encode() + b"\0" + text, "sha256")
 
     def _ask(self, result: Any, end: float) -> Any:
         return result.get(timeout=max(0.001, end - time.monotonic()))
@@ -212,13 +202,8 @@ class ZooKeeper(Passive):
         return HolderFailed(f"{self.where}: {said}", remedy)
 
 
-def _end(client: Any) -> None:
-    client.stop()
-    client.close()
-
-
 def trimmed(blocks: Dict[str, Block]) -> Dict[str, Block]:
-    """The same for every candidate: of the ledgers only the one that the next ballot carries on (core/paxos.py)."""
+    """The same for every candidate: of the ledgers only the one that the next ballot carries on (vote/paxos.py)."""
     newest = paxos.newest(blocks.values())
     return {name: block if newest is None or block is newest else replace(block, ledger=None)
             for name, block in blocks.items()}

@@ -1,0 +1,221 @@
+"""Every operation of the control socket, once: its words, who asks, the right that it takes, what comes back.
+
+The coordinator's server checks requests by this table, and docs/reference/control.md is written from it.
+What a request has besides is ignored: it may come from a later version.
+"""
+from typing import Any, Callable, Dict, Mapping, NamedTuple, Tuple
+
+from sundog.errors import SundogError
+
+#: The rights of an operator, and what only root may do, among it all that methods and the monitor say.
+READ, MANAGE, CONFIGURE, ROOT = "read", "manage", "configure", "root"
+METHOD, COMMAND, MONITOR = "method", "command", "monitor"
+NEEDED: Any = object()
+
+
+class BadRequest(SundogError):
+    """A line on the control socket that is no request."""
+
+
+class Word(NamedTuple):
+    """One word of a request. `kind`: text, number (whole), real, flag, list (of texts), texts (names to texts)."""
+    kind: str = "text"
+    default: Any = NEEDED
+    allowed: Tuple[str, ...] = ()
+
+
+class Operation(NamedTuple):
+    """`follows`: answers come until the client closes.
+
+    `by_group`: it touches and tells only the group that its word `group` names, so that group's administrator may ask.
+    """
+    who: str
+    right: str
+    words: Mapping[str, Word]
+    answer: str
+    follows: bool = False
+    by_group: bool = False
+
+
+#: `by`: who asks, for the journal.
+TEXT, ABSENT, TEXTS = Word(), Word(default=""), Word("texts", {})
+_APPLYING = {"base_version": Word("number", None), "stop": Word("flag", False), "check": Word("flag", False),
+             "by": ABSENT}
+OPERATIONS: Dict[str, Operation] = {
+    "permit": Operation(METHOD, ROOT, {"group": TEXT, "resource": ABSENT},
+                        '`"epoch": N, "force": bool, "why": TEXT`, or a refusal'),
+    "outcome": Operation(METHOD, ROOT, {
+        "fmri": TEXT, "group": TEXT, "method": Word(allowed=("start", "stop")), "ok": Word("flag"), "error": ABSENT,
+        "remedy": ABSENT, "refused": Word("flag", False), "known": TEXTS},
+        '`"again": false` if a method that has failed is not to be tried again. `refused`: the start had no permit and '
+        'has begun nothing; `known`: what was started, `"pool tank"` and its GUID'),
+    "rights": Operation(COMMAND, READ, {}, '`"user": NAME, "rights": {"read", "manage", "configure", "groups"}` of the '
+                        'caller; everybody may ask'),
+    "allow": Operation(COMMAND, CONFIGURE, {
+        "user": TEXT, "groups": Word("list", ()), "rights": Word("list", ()), "remove": Word("flag", False),
+        "here": Word("flag", False), "by": ABSENT},
+        '`"user": NAME, "hosts": {NODE: {"rights": {…}, "error"}}` afterwards. `rights`: read, manage, configure'),
+    "outages": Operation(COMMAND, READ, {"here": Word("flag", False)},
+                         '`"outages": {WINDOW: {GROUP: {"failovers", "planned_s", "unplanned_s"}}}`'
+                         ', for `1d` and `30d`'),
+    "status": Operation(COMMAND, READ, {}, '`"status": {…}`'),
+    "watch": Operation(COMMAND, READ, {}, '`"status": {…}`, now and at every change', follows=True),
+    "explain": Operation(COMMAND, READ, {"group": TEXT},
+                         '`"explain": {…}`, as the leader sees it; `seen_by` is null when none answers',
+                         by_group=True),
+    "instances": Operation(COMMAND, READ, {"group": TEXT, "here": Word("flag", False)}, (
+        '`"instances": {NODE: {"resources", "ill", "explanation"}}, "missing": {NODE: TEXT}`: the states in each '
+        'host\'s SMF, and what `svcs -x` says of those that are not disabled'), by_group=True),
+    "quorum": Operation(COMMAND, READ, {}, '`"quorum": {…}`: voters, lives, who answered the leader when'),
+    "links": Operation(COMMAND, READ, {}, '`"links": {"leader", "node", "links": [{"from", "to", "link", "state", '
+                       '"for_s"}]}`: who hears whom on what'),
+    "standbys": Operation(COMMAND, READ, {}, '`"alone": {GROUP: TEXT}`: groups that run and that no other of their '
+                          'nodes could take, as the leader sees it, and why'),
+    "simulate": Operation(COMMAND, READ, {"fail": ABSENT},
+                          '`"simulate": {"failed", "quorum", "nodes", "groups", "homeless", "notes"}`: where groups '
+                          'would go. `fail`: hosts, links, vote holders or HOST:LINK, with commas'),
+    "balance": Operation(COMMAND, READ, {}, '`"balance": {"moves": [{"group", "with", "from", "to", "why"}], "before", '
+                         '"after"}`: the moves that would even out the load; none is carried out'),
+    "log": Operation(COMMAND, READ, {"lines": Word("number", 100), "follow": Word("flag", False)},
+                     '`"entry": {…}`, a line each, at last one with `ok`'),
+    "journal": Operation(COMMAND, READ, {
+        "lines": Word("number", 100), "group": ABSENT, "groups": ABSENT, "nodes": ABSENT, "codes": ABSENT,
+        "hosts": ABSENT, "severity": Word(default="notice", allowed=("notice", "warning", "error")), "since": ABSENT,
+        "until": ABSENT, "text": ABSENT, "after": TEXTS, "advice": Word("flag", False), "here": Word("flag", False)},
+        '`"entries": [{…, "host"}]` of all hosts by time, 10000 at most; `"missing": {NODE: TEXT}`. Names are '
+        'separated by commas; `after`, for followers, is a `since` for each host', by_group=True),
+    "incidents": Operation(COMMAND, READ, {"lines": Word("number", 20), "id": ABSENT, "group": ABSENT},
+                           '`"incidents": [{…}]`, the oldest first'),
+    "timeline": Operation(COMMAND, READ, {"group": TEXT, "moves": Word("number", 10)},
+                          '`"moves": [{…}]`, the oldest first; `"missing": {NODE: TEXT}`', by_group=True),
+    "alerts": Operation(COMMAND, READ, {"here": Word("flag", False)},
+                        '`"alerts": [{"alert", "type", "when", "groups", "waiting", "trouble"}]`, of all hosts'),
+    "alert-test": Operation(COMMAND, MANAGE, {"alert": ABSENT, "by": ABSENT},
+                            '`"alerts": [{"alert", "type", "ok", "error", "hint"}]`, within two minutes'),
+    "alert-receipts": Operation(COMMAND, ROOT, {"nodes": Word("list", ())},
+                                '`"receipts": {NODE: {INCIDENT: {…}}}`: what those nodes, or this one, have sent'),
+    "events": Operation(COMMAND, READ, {"lines": Word("number", 20), "id": ABSENT},
+                        '`"events": [{"direction", "link", "event", "id", "group", "time", "state", "text"}]` of '
+                        'cluster links'),
+    "event-send": Operation(COMMAND, MANAGE, {"link": TEXT, "event": TEXT, "id": ABSENT, "by": ABSENT},
+                            '`"id": TEXT`, when the event is queued'),
+    "event-step": Operation(COMMAND, ROOT, {
+        "step": Word(allowed=("stand-by", "carry-out", "find", "keep")), "link": TEXT, "event": TEXT, "id": TEXT,
+        "group": ABSENT, "state": Word(default="waiting"), "text": ABSENT},
+        '`"result"` or `"record"`: what coordinators ask of each other about an event'),
+    "note": Operation(COMMAND, MANAGE, {
+        "text": TEXT, "severity": Word(default="notice", allowed=("notice", "warning", "error")), "group": ABSENT,
+        "by": ABSENT}, '`"text": TEXT`, as it is in the journal of this node now', by_group=True),
+    "request": Operation(COMMAND, MANAGE, {"request": TEXT, "group": TEXT, "node": ABSENT, "by": ABSENT},
+                         '`"text": TEXT`. Requests: online, offline, move, offline-anyway, move-anyway, clear, accept, '
+                         'stop-cluster, stop-cluster-anyway, start-cluster', by_group=True),
+    "maintain": Operation(COMMAND, MANAGE, {
+        "request": Word(allowed=("suspend", "resume")), "group": ABSENT, "node": ABSENT, "reason": ABSENT, "by": ABSENT,
+        "for_s": Word("number", 0), "fail_over": Word("flag", False)},
+        '`"text": TEXT`. Of the node, which is drained, or the group, or the cluster; `for_s` 0: until it is resumed'),
+    "stretch": Operation(COMMAND, MANAGE, {
+        "factor": Word("real"), "for_s": Word("number", 0), "group": ABSENT, "reason": ABSENT, "by": ABSENT},
+        '`"text": TEXT`. Time-outs of the group, or all, are so many times as long; factor 1 ends that'),
+    "apply": Operation(COMMAND, CONFIGURE, {"source": TEXT, "files": TEXTS, **_APPLYING}, (
+        '`"text": TEXT, "version": N, "failed": {GROUP: TEXT}`. Refused unless `base_version` is in force. `stop`: '
+        'restart the groups that need it; `check`: ask every host first. With `leaving` in the answer, ask again')),
+    "rollback": Operation(COMMAND, CONFIGURE, {"version": Word("number", 0), **_APPLYING},
+                          'as `apply`, and `"restored": N`; `version` 0: the previous one'),
+    "diff": Operation(COMMAND, CONFIGURE, {
+        "source": ABSENT, "files": TEXTS, "version": Word("number", 0), "base_version": Word("number", None),
+        "check": Word("flag", True)}, '`"diff": {…}`, as `sundog diff --json`, for the texts or a kept `version`'),
+    "check": Operation(COMMAND, CONFIGURE, {"source": TEXT, "files": TEXTS},
+                       '`"check": {"checked", "errors", "warnings"}`: could this host run what is new in it?'),
+    "export": Operation(COMMAND, CONFIGURE, {"version": Word("number", 0), "here": Word("flag", False)},
+                        '`"version": N, "source": TEXT, "files": {NAME: TEXT}`; `version` 0: the one in force'),
+    "versions": Operation(COMMAND, READ, {}, '`"version": N, "versions": [{"version", "time", "change"}]`; `here` is '
+                          'null until this host has that version'),
+    "preview": Operation(COMMAND, READ, {
+        "group": TEXT, "request": Word(default="move", allowed=("move", "online", "offline")), "node": ABSENT},
+        '`"preview": {…}`: what would stop and start, how long by experience, what could hold it up', by_group=True),
+    "obstacles": Operation(COMMAND, READ, {"group": TEXT}, '`"obstacles": [TEXT]`: who would hold up its stop here'),
+    "preflight": Operation(COMMAND, MANAGE, {"groups": Word("list", ()), "node": ABSENT, "here": Word("flag", False)},
+                           '`"preflight": [{"group", "node", "state", "problems"}]`'),
+    "rehearse": Operation(COMMAND, MANAGE, {"faults": Word("number", 200)},
+                          '`"rehearsal": {…}`, as `sundog rehearse --json`; it stops after 50 s'),
+    "fence": Operation(COMMAND, CONFIGURE, {
+        "request": Word(allowed=("fence", "fence-forced", "fence-confirm")), "node": TEXT, "by": ABSENT},
+        '`"text": TEXT`; meant is the boot that this node\'s ledger knows'),
+    "fence-test": Operation(COMMAND, CONFIGURE, {"node": ABSENT, "by": ABSENT},
+                            '`"fence": {NODE: [{"device", "type", "state", "error", "tested"}]}`, when all have '
+                            'answered or timed out'),
+    "watched": Operation(MONITOR, ROOT, {}, (
+        '`"watched": {"node", "groups": {G: {"epoch", "run", "resources": {R: {"type", "params": {NAME: TEXT}, '
+        '"every_s", "within_s", "needs"}}}}}`, now and at every change. Only groups that are online here; `run` grows '
+        'each time that one is so anew; `params` as in its SMF instance. A group with monitors has `"monitors": '
+        '{M: {…}}` besides, each as a resource, with `tries` and `start_wait_s`'), follows=True),
+    "found": Operation(MONITOR, ROOT, {
+        "group": TEXT, "epoch": Word("number"), "resource": TEXT, "state": Word(allowed=("good", "bad", "unknown")),
+        "said": ABSENT, "cure": Word(default="restart", allowed=("restart", "move", "reset")), "warning": ABSENT,
+        "known": TEXTS}, "a verdict, already confirmed, is taken; `resource` may be a monitor"),
+    "timings": Operation(MONITOR, ROOT, {"took": TEXTS},
+                         "by GROUP.MONITOR, the seconds of its last answer and of the day's slowest are taken"),
+    "monitors": Operation(COMMAND, READ, {"group": ABSENT, "here": Word("flag", False)}, (
+        '`"monitors": [{"group", "monitor", "type", "resource", "node", "state", "said", "for_s", "frozen", '
+        '"within_s", "took_s", "slowest_s"}], "unreached": {NODE: TEXT}`; a host\'s own have the group ""'),
+        by_group=True),
+    "monitor-answers": Operation(COMMAND, READ, {
+        "group": ABSENT, "monitor": TEXT, "since_s": Word("number", 21600), "points": Word("number", 360),
+        "here": Word("flag", False)},
+        '`"within_s", "step_s", "unreached", "points": [{"time", "node", "count", "took_s", "state"}]`: the slowest '
+        'and worst answer of each step', by_group=True),
+    "monitor-replay": Operation(COMMAND, READ, {
+        "group": ABSENT, "monitor": TEXT, "within_s": Word("real", 0), "tries": Word("number", 0),
+        "since_s": Word("number", 28 * 86400), "here": Word("flag", False)},
+        '`"answers", "first", "slowest_s", "unreached"`; `"present"` and `"proposed"`, each `{"within_s", "tries", '
+        '"failures": [{"time", "node", "why", "action"}]}`', by_group=True),
+    "monitor-test": Operation(COMMAND, MANAGE, {
+        "group": ABSENT, "monitor": TEXT, "node": ABSENT, "standby": Word("flag", False)},
+        '`"node", "state", "said", "warning", "took_s"`, asked once on the node or the owner; `standby`: from the '
+        'global zone here', by_group=True),
+    "freeze": Operation(COMMAND, MANAGE, {
+        "request": Word(allowed=("suspend", "resume")), "group": ABSENT, "name": TEXT, "reason": ABSENT,
+        "for_s": Word("number", 0), "by": ABSENT}, '`"text": TEXT`; of one resource or monitor', by_group=True),
+    "network": Operation(MONITOR, ROOT, {}, "an address has gone or a link has changed: which groups could not have "
+                         "their addresses here is looked at now, and told to the leader, before it moves one"),
+}
+
+
+def understood(request: Any) -> Tuple[str, Dict[str, Any]]:
+    """The operation's name, and its words with their defaults. Raises BadRequest."""
+    if not isinstance(request, dict):
+        raise BadRequest("not a JSON object")
+    name = value_of("op", TEXT, request)
+    operation = OPERATIONS.get(name)
+    if operation is None:
+        raise BadRequest(f"unknown op {name!r}", "one of " + ", ".join(sorted(OPERATIONS)))
+    return name, {key: value_of(key, word, request) for key, word in operation.words.items()}
+
+
+def value_of(key: str, word: Word, request: Mapping[str, Any]) -> Any:
+    """Raises BadRequest."""
+    value = request.get(key)
+    if value is None and word.default is not NEEDED:
+        return word.default
+    fits, wanted = _KINDS[word.kind]
+    if not fits(value):
+        raise BadRequest(f"{key} is missing or no {wanted}")
+    if word.allowed and value not in word.allowed:
+        raise BadRequest(f"{key} is one of {', '.join(word.allowed)}")
+    return value
+
+
+def _is_whole_text(value: Any) -> bool:
+    """JSON can escape half a character, which no file can hold."""
+    return isinstance(value, str) and value.encode(errors="ignore").decode() == value
+
+
+_KINDS: Dict[str, Tuple[Callable[[Any], bool], str]] = {
+    "text": (lambda value: isinstance(value, str), "text"),
+    "number": (lambda value: type(value) is int, "number"),
+    "real": (lambda value: type(value) in (int, float) and abs(value) < 1e18, "number"),
+    "list": (lambda value: isinstance(value, list) and all(map(_is_whole_text, value)), "list of texts"),
+    "flag": (lambda value: type(value) is bool, "true or false"),
+    "texts": (lambda value: isinstance(value, dict) and all(map(_is_whole_text, value.values())),
+              "mapping of names to texts"),
+}

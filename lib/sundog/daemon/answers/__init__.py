@@ -1,0 +1,1 @@
+"""What an operator is told, as plain values."""

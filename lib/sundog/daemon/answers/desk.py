@@ -1,0 +1,66 @@
+"""What the daemon's loop and its control socket know of each other."""
+from typing import Any, Callable, Dict, Protocol, Tuple
+
+from sundog.config.model import Cluster
+from sundog.daemon.groups.watched import Watched
+
+Answer = Dict[str, Any]
+
+
+class Socket(Protocol):
+    """daemon/control.py."""
+    path: str
+
+    async def open(self) -> None: ...
+
+    async def close(self) -> None: ...
+
+    def changed(self, mark: object = None) -> None: ...
+
+
+class Desk:
+    """What the control socket offers."""
+    cluster: Cluster
+    watched: Watched
+    network_changed: Callable[[], None]
+
+    def tell(self, code: str, severity: str, text: str, group: str = "", node: str = "") -> None:
+        """Write it into the journal."""
+        raise NotImplementedError
+
+    async def permit(self, group: str, resource: str) -> Answer:
+        raise NotImplementedError
+
+    def outcome(self, fmri: str, group: str, method: str, ok: bool, error: str, refused: bool) -> bool:
+        """False: a method that has failed is not to be tried again."""
+        raise NotImplementedError
+
+    def identified(self, group: str, known: Dict[str, str]) -> None:
+        """What a resource of the group is told by from others of its name."""
+        raise NotImplementedError
+
+    def status(self) -> Answer:
+        raise NotImplementedError
+
+    async def explain(self, group: str) -> Answer:
+        raise NotImplementedError
+
+    async def quorum(self) -> Answer:
+        raise NotImplementedError
+
+    async def links(self) -> Answer:
+        raise NotImplementedError
+
+    async def standbys(self) -> Answer:
+        """Groups that no other host could take, and why."""
+        raise NotImplementedError
+
+    async def request(self, op: str, group: str, node: str = "", digest: str = "",
+                      voters: Tuple[str, ...] = ()) -> Answer:
+        raise NotImplementedError
+
+    async def fence(self, request: str, node: str) -> Answer:
+        raise NotImplementedError
+
+    async def fence_test(self, node: str) -> Answer:
+        raise NotImplementedError

@@ -1,0 +1,41 @@
+"""Requests of this node to the leader, each waiting for its answer."""
+import asyncio
+from typing import Callable, Dict, Mapping, Tuple
+
+from sundog.core.ledger import effects, events
+from sundog.errors import NotPermitted
+
+_ANSWER_WITHIN_S = 18.0
+
+
+class Requests:
+    def __init__(self, loop: asyncio.AbstractEventLoop, name: str, boot: events.Boot,
+                 happen: Callable[[events.Event], None]) -> None:
+        self.loop, self.name, self.boot, self.happen = loop, name, boot, happen
+        self._asks = 0
+        self._answers: Dict[str, "asyncio.Future[effects.AnswerRequest]"] = {}
+
+    async def request(self, op: str, group: str, node: str, digest: str,
+                      voters: Tuple[str, ...], extends: Mapping[str, Tuple[str, ...]]) -> effects.AnswerRequest:
+        """Ask the leader; raises NotPermitted with its refusal."""
+        self._asks += 1
+        # The ledger names requests for ever: the count of starts comes again after a backup, a boot id does not.
+        ask = f"{self.name}:{self.boot.incarnation}.{self.boot.boot_id}.{self._asks}"
+        answer: "asyncio.Future[effects.AnswerRequest]" = self.loop.create_future()
+        self._answers[ask] = answer
+        self.happen(events.Requested(ask, op, group, node, digest, voters, extends))
+        try:
+            said = await asyncio.wait_for(answer, _ANSWER_WITHIN_S)
+        except asyncio.TimeoutError:
+            raise NotPermitted(f"no leader has answered within {_ANSWER_WITHIN_S:g} s; the request may still be "
+                               "carried out", "sundog status tells whether a majority of votes is there") from None
+        finally:
+            self._answers.pop(ask, None)
+        if not said.ok:
+            raise NotPermitted(said.text, said.remedy)
+        return said
+
+    def answered(self, effect: effects.AnswerRequest) -> None:
+        waiting = self._answers.pop(effect.ask, None)
+        if waiting is not None and not waiting.done():
+            waiting.set_result(effect)

@@ -1,0 +1,107 @@
+"""What `sundog status` and `sundog explain` are told, as plain values for JSON."""
+from typing import Any, Dict
+
+from sundog.core.group.load import Load
+from sundog.core.group.objections import misplaced
+from sundog.core.group.placement import Candidate, as_it_is
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
+from sundog.core.ledger.upkeep import done, subject
+from sundog.core.vote import voters
+from sundog.daemon.answers import upkeep
+from sundog.daemon.answers.progress import under_way
+from sundog.daemon.answers.quorum import missed
+from sundog.daemon.coordinator import Coordinator
+from sundog.errors import NotPermitted, SundogError
+
+Plain = Dict[str, Any]
+
+
+class UnknownGroup(SundogError):
+    """The configuration has no such group."""
+
+
+def status(daemon: Coordinator) -> Plain:
+    """The whole cluster as this node knows it. Durations are seconds."""
+    node, now = daemon.node, daemon.loop.time()
+    ledger, lease_until = node.ledger, node.lease_until
+    load = Load(daemon.settlement.cluster).follow(ledger.groups)
+    return {
+        "cluster": daemon.cluster.name, "node": daemon.name, "leader": node.leader, "version": ledger.version,
+        "config_version": ledger.config_version,
+        "waits": missed(daemon),
+        "maintenance": [{"what": subject(name), "done": done(name), "reason": one.reason, "by": one.by,
+                         "since": one.since, "until": one.until or None, "fail_over": one.fails_over}
+                        for name, one in sorted(ledger.upkeep.items())] + upkeep.stretches(ledger),
+        "timeouts": upkeep.timeouts(ledger, daemon.cluster.timing),
+        "lease_s": None if lease_until is None or lease_until <= now or daemon.cluster.single
+        else round(lease_until - now, 3),
+        "nodes": {name: {**_node(daemon, name, now), **upkeep.of_node(ledger, name, daemon.name)}
+                  for name in daemon.cluster.nodes},
+        "groups": {name: _group(daemon, name, load.entries[name], load)
+                   for name in daemon.settlement.cluster.groups},
+        "arbiter": daemon.pinger.state() if voters.ARBITER in {*ledger.voters, *voters.wanted(daemon.cluster)} else {},
+        "host": {**daemon.health.said(), "identity": daemon.identity or "well",
+                 "coordinator": daemon.pending or "well", "failfast": dict(daemon.orders.state)},
+        "mode": "single" if daemon.cluster.single else "cluster", "monitors": daemon.watched.of_host(),
+        "fence": daemon.fencer.told(),
+        "counters": {"frames": daemon.lan.received, "sent": daemon.lan.sent, "dropped": dict(daemon.lan.dropped),
+                     "damaged": daemon.lan.damaged,
+                     "unsent": dict(daemon.lan.unsent)}}
+
+
+def _node(daemon: Coordinator, name: str, now: float) -> Plain:
+    timeout_s = daemon.cluster.timing.timeout_s
+    member = daemon.node.ledger.members.get(name)
+    boot, hostid = (member.boot_id, member.hostid) if member is not None else ("", "")
+    if name == daemon.name:
+        return {"state": "out" if daemon.settlement.outside else "up", "boot_id": daemon.boot.boot_id,
+                "hostid": daemon.boot.hostid, "links": {},
+                "since_s": daemon.presence.since_s(name, True, now)}
+    heard_at = max(daemon.node.heard(name).values(), default=float("-inf"))
+    # Its nodes do not speak with a host that is in the cluster no more.
+    known = member is not None and not daemon.settlement.outside
+    state = "up" if now - heard_at <= timeout_s else "down" if known else "unknown"
+    if state == "down" and member is not None:
+        # Followers speak with their leader only: of the others a node knows what the ledger says.
+        led = daemon.node.leader not in (None, daemon.name, name)
+        state = "out" if not member.joined else "up" if led else "down"
+    links = dict(daemon.node.link_states(now, name))
+    return {"state": state, "boot_id": boot, "hostid": hostid, "links": links,
+            "since_s": daemon.presence.since_s(name, state == "up", now)}
+
+
+def _group(daemon: Coordinator, name: str, entry: GroupEntry, load: Load) -> Plain:
+    group = daemon.settlement.cluster.groups[name]
+    seen = daemon.execution.states(name) if entry.owner == daemon.name or entry.owner is None else {}
+    # What another node's SMF shows is only known by what its group's state implies.
+    implied = {ONLINE: "online", OFFLINE: "disabled"}.get(
+        entry.state, "disabled" if entry.owner in (None, daemon.name) else "unknown")
+    return {"state": entry.state, "owner": entry.owner, "epoch": entry.epoch, "wanted": entry.wanted, "why": entry.why,
+            **daemon.since.told(daemon.loop.time(), name), **under_way(daemon.execution, name),
+            "waits_for_groups": list(entry.waits_for), "misplaced": misplaced(group, load),
+            "resources": {resource.name: seen.get(resource.name, implied) for resource in group.resources},
+            "watch": daemon.watched.told(group), "monitors": daemon.watched.answers(group),
+            "failures": [{"node": failure.node, "count": failure.count, "reason": failure.reason}
+                         for failure in entry.failures]}
+
+
+async def explain(daemon: Coordinator, group: str) -> Plain:
+    """Why the group is where it is, node by node, as the leader sees it. Raises UnknownGroup.
+
+    Only the leader knows who is heard and fit; while there is none, this node's own copy of the ledger must do.
+    """
+    if group not in daemon.settlement.cluster.groups:
+        raise UnknownGroup(f"there is no group {group}", "sundog status lists the groups")
+    seen_by = daemon.node.leader
+    verdicts = daemon.node.explain(daemon.loop.time(), group).verdicts
+    if seen_by not in (None, daemon.name):
+        try:
+            verdicts = (await daemon.request("explain", group))["verdicts"]
+        except NotPermitted:
+            seen_by = None
+    entry = daemon.node.ledger.groups.get(group, GroupEntry())
+    candidates = as_it_is((Candidate(*pair) for pair in verdicts.items()), entry)
+    return {"group": group, "owner": entry.owner, "state": entry.state, "why": entry.why, "seen_by": seen_by,
+            **daemon.since.told(daemon.loop.time(), group), **under_way(daemon.execution, group),
+            "waits": missed(daemon), "waits_for_groups": list(entry.waits_for),
+            "candidates": [{"node": one.node, "verdict": one.verdict} for one in candidates]}

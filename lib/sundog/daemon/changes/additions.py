@@ -1,0 +1,28 @@
+"""Waits for resources that were added to running groups. Only their owners know how they fare."""
+import asyncio
+from typing import Dict, List, Mapping
+
+from sundog.daemon.changes.impact import owner
+from sundog.daemon.loop import Daemon
+
+WITHIN_S = 300.0
+_LOOK_S = 0.5
+
+
+async def unstarted(daemon: Daemon, added: Mapping[str, List[str]]) -> Dict[str, str]:
+    """By group, why one of its added resources has not started. A group that stops meanwhile is left out."""
+    failed, waiting, until = {}, dict(added), daemon.loop.time() + WITHIN_S
+    while waiting and daemon.loop.time() < until:
+        await asyncio.sleep(_LOOK_S)
+        owners = {name: owner(daemon.node.ledger, name) or "" for name in waiting}
+        answers = await daemon.peers.ask_all({"op": "status"}, sorted({*owners.values()} - {"", daemon.name}))
+        for name, node in owners.items():
+            states = daemon.execution.states(name) if node == daemon.name else \
+                answers.get(node, {}).get("status", {}).get("groups", {}).get(name, {}).get("resources", {})
+            broken = [one for one in waiting[name] if states.get(one) == "maintenance"]
+            if broken:
+                failed[name] = f"it runs on {node} without {', '.join(broken)}, which does not start"
+            if broken or not node or all(states.get(one) == "online" for one in waiting[name]):
+                del waiting[name]
+    return {**failed, **{name: f"{', '.join(names)} has not started within {WITHIN_S:g} s"
+                         for name, names in waiting.items()}}

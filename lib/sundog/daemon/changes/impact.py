@@ -1,0 +1,105 @@
+"""What a new configuration does to each group, and for how long. Pure."""
+from dataclasses import replace
+from difflib import unified_diff
+from typing import Collection, Iterator, List, Mapping, NamedTuple, Optional
+
+from sundog.config.diff import Diff
+from sundog.config.model import Cluster, Group
+from sundog.core.ledger.ledger import OFFLINE, GroupEntry, Ledger
+from sundog.core.ledger.upkeep import drained
+from sundog.core.place.forecast import settled
+from sundog.incident.experience import Times
+
+STOP, RESTART, MOVE, EXTEND, START, KEEP = ACTIONS = "stop", "restart", "move", "extend", "start", "keep"
+INTERRUPTING = (STOP, RESTART, MOVE)
+
+
+class Impact(NamedTuple):
+    """`node`, `to`: where it runs now, and afterwards. `seconds`: by experience; None: there is none."""
+    group: str
+    action: str
+    node: Optional[str]
+    to: Optional[str]
+    why: str
+    seconds: Optional[float] = None
+
+
+def owner(ledger: Ledger, group: str) -> Optional[str]:
+    entry = ledger.groups.get(group, GroupEntry())
+    return None if entry.state == OFFLINE else entry.owner
+
+
+def must_stop(change: Diff, ledger: Ledger, extended: Collection[str]) -> List[str]:
+    """The groups that have to be offline for the change, and are not."""
+    return [name for name in change.removed + change.changed if name not in extended and owner(ledger, name)]
+
+
+def dependents(cluster: Cluster, ledger: Ledger, groups: Collection[str]) -> List[str]:
+    """The running groups that stop with these, because they run `after` one of them."""
+    found = set(groups)
+    while True:
+        more = {name for name, group in cluster.groups.items() if found.intersection(group.rules.after)} - found
+        if not more:
+            return [name for name in cluster.groups if name in found and name not in groups and owner(ledger, name)]
+        found |= more
+
+
+def impacts(old: Cluster, new: Cluster, change: Diff, ledger: Ledger, extended: Collection[str],
+            times: Mapping[str, Times]) -> List[Impact]:
+    """The gravest first; a group that the change does not concern is left out."""
+    stopped = must_stop(change, ledger, extended)
+    waiting = dependents(old, ledger, stopped)
+    displaced = [name for name, group in new.groups.items() if owner(ledger, name) not in (None, *group.nodes)
+                 and (name in stopped or owner(ledger, name) in change.going)]
+    freed = {name: GroupEntry() for name in (*displaced, *change.removed, *change.added)}
+    freed.update((name, replace(ledger.groups[name], failures=(), holds=new.groups[name].holds))
+                 for name in change.changed if name in ledger.groups and not owner(ledger, name))
+    down = {name: "it is down or drained" for name in new.nodes if name not in ledger.members
+            or not ledger.members[name].joined or drained(ledger.upkeep, name)}
+    later = settled(new, replace(ledger, groups={**ledger.groups, **freed}), down)
+
+    def impact(name: str) -> Impact:
+        node, to, took = owner(ledger, name), owner(later, name), times.get(name, Times())
+        if name in change.removed:
+            return Impact(name, STOP if node else KEEP, node, None, "it is removed", took.stop_s if node else None)
+        if name in change.added:
+            return Impact(name, START if to else KEEP, None, to, "it is new" + ("" if to else ", and stays offline"))
+        why = "; ".join(_differences(old, new, old.groups[name], new.groups[name]))
+        if name in displaced:
+            return Impact(name, MOVE if to else STOP, node, to, f"{node} is no longer among its nodes", took.away_s)
+        if name in stopped or name in waiting:
+            why = why if name in stopped else "it runs after a group that stops"
+            return Impact(name, RESTART, node, node, why, took.away_s)
+        if why and to and not node:
+            return Impact(name, START, None, to, why, took.start_s)
+        return Impact(name, EXTEND if name in extended else KEEP, node, node, why)
+
+    found = (one for one in map(impact, {**old.groups, **new.groups}) if one.why)
+    return sorted(found, key=lambda one: ACTIONS.index(one.action))
+
+
+def altered(old: Cluster, new: Cluster, group: Group) -> List[str]:
+    """The resources of a group of `new` that are added, have other parameters, or name a file that has changed."""
+    before = old.groups[group.name].resources if group.name in old.groups else ()
+    files = [name for name, text in new.files.items() if old.files.get(name) != text]
+    return [one.name for one in group.resources if one not in before or any(word in files for word in one.words)]
+
+
+def _differences(old: Cluster, new: Cluster, before: Group, after: Group) -> Iterator[str]:
+    had, has = ({one.name: one for one in group.resources} for group in (before, after))
+    yield from (f"{name} {'changes' if name in had else 'is added'}" for name in altered(old, new, after))
+    yield from (f"{name} is removed" for name in had if name not in has)
+    # The groups that run after this one are no rule of its own.
+    rules = replace(before.rules, before=after.rules.before, depth=after.rules.depth)
+    if (before.nodes, before.failback, rules) != (after.nodes, after.failback, after.rules):
+        yield "its placement changes"
+    if before.monitors != after.monitors or any((one.watch, one.steps) != (has[name].watch, has[name].steps)
+                                                for name, one in had.items() if name in has):
+        yield "its monitoring or recovery changes"
+
+
+def lines(old: Cluster, new: Cluster) -> List[str]:
+    """The unified diff of cluster.yaml and of the files that it names."""
+    before, after = ({"cluster.yaml": one.source, **one.files} for one in (old, new))
+    return [line for name in {**before, **after} for line in unified_diff(
+        before.get(name, "").splitlines(), after.get(name, "").splitlines(), f"old/{name}", f"new/{name}", lineterm="")]

@@ -1,0 +1,111 @@
+"""Takes groups offline for a change and brings them back where they ran, whether the change is accepted or not.
+
+The coordinator does this, so an operator's control-C or lost connection leaves no group offline.
+"""
+import asyncio
+from typing import Awaitable, Callable, Dict, Iterable, Optional, Sequence
+
+from sundog.core.ledger import whys
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, GroupEntry
+from sundog.daemon.loop import Daemon
+from sundog.errors import NotPermitted, SundogError
+
+WITHIN_S = 900.0
+_ARRIVES_WITHIN_S = 60.0
+_LOOK_S, _ASK_S = 0.05, 0.2
+#: The ledger remembers so many requests; more at once could be carried out twice after a change of leader.
+_AT_ONCE = 16
+#: A state that looks final must last so many timeouts: this node's ledger, or another's configuration, may lag.
+_LASTS = 3
+
+#: None: the group is where it should be; "": it is on its way; otherwise why it does not get there.
+Judge = Callable[[GroupEntry], Optional[str]]
+
+
+class Restart:
+    def __init__(self, daemon: Daemon, groups: Sequence[str]) -> None:
+        self._daemon = daemon
+        # The leader refuses a node for a group while one that it runs after is not asked for.
+        ordered = sorted(groups, key=lambda name: daemon.settlement.cluster.groups[name].rules.depth)
+        self._before = {name: daemon.node.ledger.groups[name] for name in ordered}
+
+    async def stop(self) -> None:
+        """Raises SundogError where a group does not stop."""
+        failed = await self._ask_all(self._before, lambda name: self._daemon.request("offline", name)) \
+            or await self._wait(self._before, _stopped)
+        if failed:
+            raise SundogError("nothing was applied: " + "; ".join(
+                f"group {name} did not stop: {why}" for name, why in failed.items()),
+                f"see to that, or first run 'sundog group offline {min(failed)} --anyway'")
+
+    async def applied(self, version: int, changed: Sequence[str]) -> None:
+        """Prepare the start by the new configuration. Failures of the old resources must not keep a group down."""
+        entries = self._daemon.node.ledger.groups
+        failed = [name for name in changed if name in entries and entries[name].failures
+                  and entries[name].state == OFFLINE]
+        await self._arrived(version)
+        await self._ask_all(failed, lambda name: self._daemon.request("clear", name))
+
+    async def _arrived(self, version: int) -> None:
+        """Wait until the former owners have it: the leader would pass over one that lags."""
+        daemon = self._daemon
+        until, waiting = daemon.loop.time() + _ARRIVES_WITHIN_S, {entry.owner for entry in self._before.values()}
+        while waiting and daemon.loop.time() < until:
+            await asyncio.sleep(_ASK_S)
+            answers = await daemon.peers.ask_all({"op": "versions"}, [*filter(waiting.__contains__, daemon.peers.up())])
+            answers[daemon.name] = {"ok": True, "here": daemon.settlement.version}
+            waiting = {node for node, answer in answers.items() if answer["ok"] and (answer["here"] or 0) < version}
+
+    async def start(self, removed: Sequence[str] = ()) -> Dict[str, str]:
+        """The groups that have not come back, and why."""
+        wanted = [name for name, entry in self._before.items() if entry.wanted == ONLINE and name not in removed]
+        refused = await self._ask_all(wanted, self._online)
+        return {**refused, **await self._wait([name for name in wanted if name not in refused], _started)}
+
+    async def _online(self, name: str) -> None:
+        before = self._before[name]
+        try:
+            await self._daemon.request("online", name, before.target or before.owner or "")
+        except NotPermitted:
+            await self._daemon.request("online", name)
+
+    async def _ask_all(self, groups: Iterable[str], ask: Callable[[str], Awaitable[object]]) -> Dict[str, str]:
+        """The refusals, by group."""
+        refused, queue = {}, iter(groups)
+
+        async def work() -> None:
+            for name in queue:
+                try:
+                    await ask(name)
+                except NotPermitted as error:
+                    refused[name] = error.what
+        await asyncio.gather(*(work() for _ in range(_AT_ONCE)))
+        return refused
+
+    async def _wait(self, groups: Iterable[str], judge: Judge) -> Dict[str, str]:
+        loop = self._daemon.loop
+        began_at = moved_at = loop.time()
+        while True:
+            entries = self._daemon.node.ledger.groups
+            verdicts = {name: judge(entries[name]) for name in groups}
+            left = {name: why for name, why in verdicts.items() if why is not None}
+            if not all(left.values()):
+                moved_at = loop.time()
+            if not left or loop.time() > moved_at + _LASTS * self._daemon.cluster.timing.timeout_s \
+                    or loop.time() > began_at + WITHIN_S:
+                return {name: why or f"it is still {entries[name].state} after {WITHIN_S:g} s"
+                        for name, why in left.items()}
+            await asyncio.sleep(_LOOK_S)
+
+
+def _stopped(entry: GroupEntry) -> Optional[str]:
+    if entry.state == OFFLINE and entry.wanted != ONLINE:
+        return None
+    return entry.why if entry.state == STOP_FAILED or entry.wanted == ONLINE else ""
+
+
+def _started(entry: GroupEntry) -> Optional[str]:
+    if entry.state == ONLINE:
+        return None
+    hopeless = entry.wanted != ONLINE or entry.why.startswith(whys.NOWHERE)
+    return entry.why if entry.state == STOP_FAILED or entry.state == OFFLINE and hopeless else ""

@@ -1,0 +1,66 @@
+"""The daemon as its answers, effects and its orderly end see it. loop.Daemon is the one implementation."""
+import asyncio
+from typing import Any, Callable, Coroutine, Dict, List, Optional, Protocol, Tuple
+
+from sundog.config.model import Cluster
+from sundog.core.ledger import events
+from sundog.core.node import Node
+from sundog.daemon.answers.presence import Presence
+from sundog.daemon.answers.since import Since
+from sundog.daemon.fencing import Fencer
+from sundog.daemon.groups.execute import Execution
+from sundog.daemon.groups.watched import Watched
+from sundog.daemon.guard.deadline import DeadlineKeeper
+from sundog.daemon.guard.health import Health
+from sundog.daemon.guard.orders import Orders
+from sundog.daemon.guard.pinger import Pinger
+from sundog.daemon.holders.reservations import Reservations
+from sundog.daemon.holders.workers import Holders
+from sundog.daemon.settings.settle import Settlement
+from sundog.daemon.store import Store
+from sundog.errors import SundogError
+from sundog.link.lan import Lan
+
+
+class Coordinator(Protocol):
+    loop: asyncio.AbstractEventLoop
+    name: str
+    boot: events.Boot
+    cluster: Cluster
+    node: Node
+
+    deadline: DeadlineKeeper
+    disks: Holders
+    execution: Execution
+    fencer: Fencer
+    health: Health
+    lan: Lan
+    orders: Orders
+    pinger: Pinger
+    presence: Presence
+    reservations: Reservations
+    settlement: Settlement
+    since: Since
+    store: Store
+    watched: Watched
+
+    leaving: bool
+    identity: str
+    pending: str
+    end: Callable[[Optional[SundogError]], None]
+
+    def tell(self, code: str, severity: str, text: str, group: str = "", node: str = "") -> None:
+        """Write a line into the journal."""
+
+    def happen(self, *what: events.Event) -> None:
+        """Give events to the core."""
+
+    def members(self) -> List[str]:
+        """The nodes that are in the cluster."""
+
+    def begin(self, work: Coroutine[Any, Any, None]) -> None:
+        """Run a coroutine beside the loop."""
+
+    async def request(self, op: str, group: str, node: str = "", digest: str = "",
+                      voters: Tuple[str, ...] = ()) -> Dict[str, Any]:
+        """Ask the leader; raises NotPermitted with its refusal."""

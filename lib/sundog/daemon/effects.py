@@ -1,0 +1,93 @@
+"""The core's effects, each carried out by the part of the daemon that it is for."""
+from typing import Any, Callable, Dict, Set
+
+from sundog.core.ledger import effects, events
+from sundog.core.ledger.frames import Body
+from sundog.daemon.answers.requests import Requests
+from sundog.daemon.coordinator import Coordinator
+from sundog.daemon.guard.permits import Permits
+from sundog.errors import NotPermitted, SundogError
+from sundog.link.parts import FrameTooLarge
+
+
+class GaveWay(SundogError):
+    """This run of the daemon has set its vote file aside: the next one begins without."""
+
+
+class Effects:
+    def __init__(self, daemon: Coordinator, permits: Permits, requests: Requests) -> None:
+        self._daemon = daemon
+        self.disarmed = False           # the coordinator has stopped everything: later leases arm nothing
+        self._refused: Set[str] = set()
+        self.by_kind: Dict[type, Callable[[Any], None]] = {
+            effects.Send: self._send, effects.Greet: self._greet, effects.Store: self._store,
+            effects.WriteDisk: self._write_disk,
+            effects.Activate: self._activate, effects.Restart: self._restart, effects.Deactivate: self._deactivate,
+            effects.Fence: self._fence,
+            effects.SetDeadline: self._set_deadline, effects.AnswerPermit: permits.answered,
+            effects.AnswerRequest: requests.answered, effects.FetchConfig: self._fetch_config,
+            effects.Journal: self._journal, effects.Leave: self._leave, effects.Forget: self._forget}
+
+    def _send(self, effect: effects.Send) -> None:
+        try:
+            self._daemon.lan.send(effect.to, effect.body)
+        except FrameTooLarge as error:
+            self._once("FRAME-TOO-LARGE", str(error), effect.body)
+
+    def _once(self, code: str, text: str, body: Body) -> None:
+        kind = type(body).__name__
+        if kind not in self._refused:
+            self._refused.add(kind)
+            self._daemon.tell(code, "error", f"{kind}: {text}")
+
+    def _greet(self, effect: effects.Greet) -> None:
+        self._daemon.lan.hail(effect.to)
+
+    def _store(self, effect: effects.Store) -> None:
+        self._daemon.store.save(effect.stored)
+
+    def _write_disk(self, effect: effects.WriteDisk) -> None:
+        self._daemon.disks.write(effect)
+
+    def _activate(self, effect: effects.Activate) -> None:
+        # A host that was paused in the middle of a step goes on here: its lease may be over (rule 12).
+        if not self._daemon.leaving and not self._daemon.deadline.passed(self._daemon.loop.time()):
+            self._daemon.execution.activate(effect)
+
+    def _restart(self, effect: effects.Restart) -> None:
+        if not self._daemon.leaving:
+            self._daemon.execution.restart(effect)
+
+    def _deactivate(self, effect: effects.Deactivate) -> None:
+        if not self._daemon.leaving:
+            self._daemon.execution.deactivate(effect)
+        elif effect.group not in self._daemon.execution.active():
+            self._daemon.happen(events.Deactivated(effect.group, effect.epoch, True))       # not begun, or stopped
+
+    def _fence(self, effect: effects.Fence) -> None:
+        if self._daemon.loop.time() >= self._daemon.node.leads_until:
+            # Held up since the step was taken: another may lead by now, and have the node back.
+            why = f"{self._daemon.name} leads no longer"
+            self._daemon.happen(events.FenceDone(effect.node, effect.boot_id, False, why))
+            return
+        self._daemon.fencer.fence(effect)
+
+    def _set_deadline(self, effect: effects.SetDeadline) -> None:
+        if not self.disarmed:
+            self._daemon.deadline.set(effect.at)
+
+    def _fetch_config(self, effect: effects.FetchConfig) -> None:
+        self._daemon.settlement.wanted(effect)
+
+    def _journal(self, effect: effects.Journal) -> None:
+        self._daemon.tell(effect.code, effect.severity, effect.text, effect.group, effect.node)
+
+    def _leave(self, effect: effects.Leave) -> None:
+        self._daemon.tell("LEAVING", "error", f"{effect.reason}; {effect.remedy}")
+        self._daemon.end(NotPermitted(effect.reason, effect.remedy))
+
+    def _forget(self, effect: effects.Forget) -> None:
+        aside = self._daemon.store.set_aside()
+        self._daemon.tell("GAVE-WAY", "error",
+                          f"{effect.why}; this node begins again without its ledger, kept as {aside}")
+        self._daemon.end(GaveWay(effect.why))

@@ -1,0 +1,1 @@
+"""The groups of this host, carried through SMF."""

@@ -1,0 +1,34 @@
+"""How long each resource of a group took to start or to stop, for the journal's line about the group."""
+from typing import Any, Callable, Dict, Tuple
+
+_BEGIN, _END = ("GROUP-STARTING", "GROUP-STOPPING"), ("GROUP-ONLINE", "GROUP-STOPPED")
+
+
+class Durations:
+    """A start begins with its permit. A stop asks for nothing: it begins where the one before it has ended."""
+
+    def __init__(self, clock: Callable[[], float]) -> None:
+        self._clock = clock
+        self._begun: Dict[Tuple[str, str], float] = {}
+        self._last: Dict[str, float] = {}
+        self._ended: Dict[str, Dict[str, Tuple[float, float]]] = {}
+
+    def begins(self, group: str, resource: str) -> None:
+        self._begun[group, resource] = self._clock()
+
+    def ends(self, group: str, fmri: str) -> None:
+        """A method has come to its end."""
+        kind, _, name = fmri.rpartition("/")[2].partition(f":{group}.")
+        if name and group in self._ended:
+            now = self._clock()
+            self._ended[group][f"{kind} {name}"] = self._begun.pop((group, name), self._last[group]), now
+            self._last[group] = now
+
+    def beside(self, code: str, group: str) -> Dict[str, Any]:
+        """What the line with this code has besides: "zpool data" -> how many seconds ago that began, and ended."""
+        now = self._clock()
+        if code in _BEGIN:
+            self._ended[group], self._last[group] = {}, now
+        ended = self._ended.pop(group, {}) if code in _END else {}
+        return {"steps": {name: [round(now - begin, 3), round(now - end, 3)] for name, (begin, end) in ended.items()}} \
+            if ended else {}

@@ -1,0 +1,68 @@
+"""What a group's track (track.py) is shown of its instances, and what it asks for. Pure."""
+from dataclasses import dataclass
+from typing import Mapping, Set, Tuple, Union
+
+from sundog.config.model import Group
+from sundog.core.ledger.events import Event
+
+DISABLED, OFFLINE, ONLINE, MAINTENANCE = "disabled", "offline", "online", "maintenance"
+
+
+@dataclass(frozen=True)
+class Seen:
+    """One instance as svcs(1) shows it."""
+    state: str
+    moving: bool                        # a method runs: the state has a `*`
+
+
+States = Mapping[str, Seen]
+
+
+@dataclass(frozen=True)
+class Disable:
+    """Take these instances down; `lasting` removes a persistent enable too. `why` empty: nothing to tell."""
+    fmris: Tuple[str, ...]
+    why: str
+    lasting: bool = False
+
+
+@dataclass(frozen=True)
+class Enable:
+    """Bring these instances up again, after a restart or a stop that was given up."""
+    fmris: Tuple[str, ...]
+
+
+@dataclass(frozen=True)
+class Sweep:
+    """Run the stop of these resources directly: SMF runs no stop method for an instance whose start failed."""
+    group: str
+    epoch: int
+    resources: Tuple[str, ...]
+    unheard: Tuple[str, ...] = ()       # of these: commands that no start is known of, whose stop may find nothing
+    stranded: Tuple[str, ...] = ()      # and those whose start failed: they may have lain on a pool that is gone by now
+
+
+@dataclass(frozen=True)
+class Added:
+    """A resource that was added to the running group has started, or has failed with `error`."""
+    resource: str
+    error: str = ""
+
+    def line(self, group: str) -> Tuple[str, str, str]:
+        """Code, severity and text for the journal."""
+        if self.error:
+            return "RESOURCE-NOT-ADDED", "error", f"group {group} runs without its new resource {self.error}"
+        return "RESOURCE-ADDED", "notice", f"{self.resource} has started in the running group {group}"
+
+
+Finding = Union[Event, Disable, Enable, Sweep, Added]
+
+
+def needing(group: Group, name: str) -> Set[str]:
+    """A resource and all that needs it, also by way of others."""
+    found = {name}
+    while True:
+        more = {one.name for one in group.resources if found.intersection(one.needs)} - found
+        if not more:
+            return found
+        found |= more

@@ -1,0 +1,272 @@
+"""What the daemon wants of this host, over the adapters of solaris/ and the modules of resource/. All calls block."""
+import contextlib
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from functools import partial
+from typing import Dict, List, Mapping, Optional, Sequence, Tuple
+
+import sundog.solaris.smf as smf
+from sundog import resource
+from sundog.config.fields import Cidr, PoolName
+from sundog.config.model import Cluster, Group, Resource
+from sundog.config.sections import scsi
+from sundog.daemon.groups import obstacles
+from sundog.daemon.groups.execute import Smf
+from sundog.daemon.groups.findings import Seen
+from sundog.errors import SundogError
+from sundog.resource.parts.instances import batch, deletion, time_limits
+from sundog.resource.parts.preflight import once, problems_of
+from sundog.solaris.contract import end_all, go_on
+from sundog.solaris.host import Host
+from sundog.solaris.run import CommandFailed, CommandNotRun, Done, run
+from sundog.solaris.storage import zfs, zpool
+
+COORDINATOR = "svc:/system/sundog/coordinator:default"
+MONITOR = "svc:/system/sundog/monitor:default"
+_ENDED_WITHIN_S = 0.2
+_GO_ON_AFTER_S = 1.0                    # what is to end, and a signal has stopped: most ends at once
+_ASKED_AT_ONCE = 16
+_MADE_ANEW = ("disabled", "uninitialized")
+_OURS = ("svc:/system/sundog/resource/*", "svc:/system/sundog/group:*")
+
+
+class Surroundings(Smf):
+    """All that the daemon needs of its host. Each call blocks and may raise SundogError."""
+
+    def hostid(self) -> str:
+        raise NotImplementedError
+
+    def file_system(self, path: str) -> str:
+        """What tells the file system that holds `path` from its clones; empty: nothing is known that does."""
+        return ""
+
+    def apply(self, cluster: Cluster) -> None:
+        """Make the SMF instances those of `cluster`."""
+        raise NotImplementedError
+
+    def stretch(self, cluster: Cluster, factors: Mapping[str, float]) -> None:
+        """Give SMF's time limits of methods these factors, by group."""
+
+    def came_up(self, cluster: Cluster) -> Tuple[str, ...]:
+        """The groups of which the host itself has brought something up at boot."""
+        return ()
+
+    def stop_directly(self, group: Group, name: str) -> None:
+        """Stop a resource without SMF: what a failed start left behind."""
+        raise NotImplementedError
+
+    def unfit(self, cluster: Cluster, node: str, active: Tuple[str, ...],
+              known: Mapping[str, Mapping[str, str]] = {}) -> Dict[str, str]:
+        """Which groups this node could not run now, and why. Groups that are active here are not asked.
+
+        `known`: by group, what its things are told by from others of their names.
+        """
+        raise NotImplementedError
+
+    def cut_off(self, cluster: Cluster, node: str, active: Tuple[str, ...]) -> Dict[str, str]:
+        """The same for want of a network alone, and soon: `unfit` may read every disk of the host."""
+        return {}
+
+    def enable_monitor(self) -> None:
+        """Have SMF run the monitor from now on, unless that has been done before: an operator may disable it."""
+
+    def look_no_more(self) -> None:
+        """End what `unfit` runs in another thread, which nobody waits for any more."""
+        raise NotImplementedError
+
+
+class ThisHost(Surroundings):
+    """The host that the daemon runs on."""
+
+    def __init__(self) -> None:
+        self.host, self._looks = Host(), Host(self._look)
+        self._looking, self._over = threading.Lock(), threading.Event()
+        self._made: Mapping[str, Group] = {}            # what the instances were made from, where that is sure
+        self._explaining = threading.Lock()
+
+    def hostid(self) -> str:
+        return self.host.hostid()
+
+    def file_system(self, path: str) -> str:
+        try:
+            return zfs.created(self.host.run, path)
+        except SundogError:
+            return ""
+
+    def states(self) -> Mapping[str, Seen]:
+        return {fmri: Seen(seen.state, seen.moving) for fmri, seen in smf.states(self.host.run, *_OURS).items()}
+
+    def explanation(self, fmris: List[str]) -> str:
+        with self._explaining:          # any reader may ask, and must not fill the host with processes
+            return smf.explanation(self.host.run, fmris)
+
+    def enable(self, fmris: Tuple[str, ...]) -> None:
+        smf.enable(self.host.run, fmris)
+
+    def disable(self, fmris: Tuple[str, ...], lasting: bool) -> None:
+        smf.disable(self.host.run, fmris, lasting=lasting)
+        killed = [fmri for fmri in fmris if _is_killed(fmri)]
+        if killed:
+            later = threading.Timer(_GO_ON_AFTER_S, self._go_on, (killed,))
+            later.daemon = True
+            with contextlib.suppress(RuntimeError):     # no memory for a thread
+                later.start()
+
+    def _go_on(self, killed: Sequence[str]) -> None:
+        with contextlib.suppress(SundogError):
+            go_on(self.host.run, killed)
+
+    def apply(self, cluster: Cluster) -> None:
+        made, self._made = self._made, {}
+        try:
+            smf.configure(self.host.run, batch(cluster, set(self.states()), made))
+        except CommandFailed:
+            # svccfg may have been killed before it had finished an instance, this time or the last.
+            existing = self.states()
+            idle = {fmri for fmri, seen in existing.items() if seen.state in _MADE_ANEW and not seen.moving}
+            if not idle:
+                raise
+            smf.configure(self.host.run, deletion(idle) + batch(cluster, existing.keys() - idle))
+        self._made = cluster.groups
+
+    def coordinator_disabled(self) -> bool:
+        return not smf.enabled(self.host.run, COORDINATOR) or smf.milestone(self.host.run) != "all"
+
+    def stretch(self, cluster: Cluster, factors: Mapping[str, float]) -> None:
+        smf.configure(self.host.run, time_limits(cluster, factors))
+
+    def came_up(self, cluster: Cluster) -> Tuple[str, ...]:
+        asked = [(group.name, one) for group in cluster.groups.values() for one in group.resources
+                 if resource.hook(one.type, "came_up") is not None]
+        if not asked:
+            return ()
+        looks = Host(once(self.host.run, lambda: False))
+        # Beside each other: one that hangs takes its whole time limit, and the coordinator waits for all.
+        with ThreadPoolExecutor(min(len(asked), _ASKED_AT_ONCE)) as several:
+            here = several.map(partial(_came_up, looks), [one for _, one in asked])
+            return tuple(dict.fromkeys(name for (name, _), is_here in zip(asked, here) if is_here))
+
+    def stop_directly(self, group: Group, name: str) -> None:
+        found = next(one for one in group.resources if one.name == name)
+        try:
+            _stop(self.host, found, found.instance(group.name))
+        except OSError as error:
+            raise SundogError(f"{name} cannot be stopped: {error.strerror}", "sundog status tells whether this host "
+                              f"is well; stop {name} by hand") from error
+
+    def holders(self, group: Group, name: str) -> List[str]:
+        return obstacles.holders(self.host, group, name)
+
+    def lost(self, group: Group) -> str:
+        return obstacles.lost(self.host, group)
+
+    def lingering(self, group: Group) -> Dict[str, str]:
+        return obstacles.lingering(self.host, group)
+
+    def unfit(self, cluster: Cluster, node: str, active: Tuple[str, ...],
+              known: Mapping[str, Mapping[str, str]] = {}) -> Dict[str, str]:
+        waiting = [group for group in cluster.groups.values() if node in group.nodes and group.name not in active]
+        found = self._problems(cluster, node, waiting, known)
+        return {name: "; ".join(problems) for name, problems in found.items() if problems}
+
+    def dry_start(self, cluster: Cluster, node: str, groups: Sequence[Group],
+                  known: Mapping[str, Mapping[str, str]]) -> Dict[str, List[str]]:
+        found = self._problems(cluster, node, groups, known) if groups else {}
+        return {group.name: list(dict.fromkeys([*found[group.name], *_lacks(cluster, group)])) for group in groups}
+
+    def _problems(self, cluster: Cluster, node: str, groups: Sequence[Group],
+                  known: Mapping[str, Mapping[str, str]]) -> Dict[str, List[str]]:
+        looks = Host(once(self._looks.run, self._over.is_set))
+        with self._looking:
+            unguarded = _unguarded(looks, cluster, node, groups)
+            return {group.name: [f"{name}: {text}" for name, text in (
+                *problems_of(looks, group, known.get(group.name, {})), *unguarded[group.name])] for group in groups}
+
+    def cut_off(self, cluster: Cluster, node: str, active: Tuple[str, ...]) -> Dict[str, str]:
+        looks = Host(once(self._looks.run, self._over.is_set))
+        found: Dict[str, str] = {}
+        for group in cluster.groups.values():
+            addresses = tuple(one for one in group.resources if any(isinstance(word, Cidr) for word in one.words))
+            if node in group.nodes and group.name not in active:
+                for name, text in problems_of(looks, replace(group, resources=addresses), {})[:1]:
+                    found[group.name] = f"{name}: {text}"
+        return found
+
+    def enable_monitor(self) -> None:
+        smf.enable_once(self.host.run, MONITOR)
+
+    def look_no_more(self) -> None:
+        self._over.set()
+        if self._looking.acquire(timeout=_ENDED_WITHIN_S):
+            self._looking.release()
+
+    def _look(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
+        if self._over.is_set():
+            raise CommandNotRun(f"{argv[0]} is not run: the coordinator ends")
+        return run(argv, timeout_s=timeout_s, input=input, over=self._over.is_set)
+
+
+def _lacks(cluster: Cluster, group: Group) -> List[str]:
+    """Commands, packages and password files that its resources and monitors need."""
+    from sundog import monitor
+    hooks = ((one, resource.hook(one.type, "lacks")) for one in group.resources)
+    try:
+        return [*(f"{one.name}: {text}" for one, lacks in hooks if lacks for text in lacks(one.params, cluster.files)),
+                *(text for one in group.monitors for text in monitor.lacks(one))]
+    except OSError as error:
+        return [f"{error.filename or group.name}: {error.strerror}"]
+
+
+def _is_killed(fmri: str) -> bool:
+    """Does SMF itself end its processes, where there is no stop command?"""
+    _, ours, instance = fmri.partition("svc:/system/sundog/resource/")
+    return bool(ours) and bool(resource.trait(instance.partition(":")[0], "IN_CONTRACT"))
+
+
+def _came_up(host: Host, one: Resource) -> bool:
+    try:
+        return bool(resource.module(one.type).came_up(host, one.params))
+    except (SundogError, OSError):                      # a host whose ZFS does not answer still has its vote
+        return False
+
+
+def _stop(host: Host, one: Resource, fmri: str) -> None:
+    end = resource.hook(one.type, "end")
+    if end is not None:
+        end(host, one.params, fmri)
+        return
+    # svc.startd forgets a start method when it is restarted: that one would go on behind this stop.
+    end_all(host.run, fmri)
+    resource.module(one.type).stop(host, one.params)
+
+
+def _unguarded(host: Host, cluster: Cluster, node: str, groups: Sequence[Group]) -> Dict[str, List[Tuple[str, str]]]:
+    """Pools on disks from which a fence of type scsi would not keep this node: its proof would not hold for them.
+
+    By group. All pools are listed at once: each listing reads every disk of the host.
+    """
+    problems: Dict[str, List[Tuple[str, str]]] = {group.name: [] for group in groups}
+    if not scsi.disks_of(cluster, node):
+        return problems
+    fragile = [(group.name, one, word) for group in groups for one in group.resources for word in one.words
+               if getattr(word, "fragile", False)]
+    pools = [held for held in fragile if isinstance(held[2], PoolName)]
+    for group, one, disk in fragile:
+        if not isinstance(disk, PoolName) and scsi.unnamed(cluster, node, (disk,)):
+            problems[group].append((one.name, f"the fence of {node} by scsi does not name {disk}; add it to "
+                                    f"fence.{node}"))
+    if not pools:
+        return problems
+    try:
+        listed = zpool.importable(host.run)
+    except SundogError as error:
+        for group, one, pool in pools:
+            problems[group].append((one.name, f"it is not known on which disks pool {pool} is: {error}"))
+        return problems
+    for group, one, pool in pools:
+        disks = scsi.unnamed(cluster, node, listed[pool].disks if pool in listed else ())
+        if disks:
+            problems[group].append((one.name, f"pool {pool} is on {', '.join(disks)}, which the fence of "
+                                    f"{node} by scsi does not name; add it to fence.{node}"))
+    return problems

@@ -1,0 +1,33 @@
+"""What may be here of a group though SMF shows it disabled, and why: that is stopped directly. Pure."""
+from typing import List, Mapping
+
+from sundog.config.model import Group, Resource
+from sundog.daemon.groups.findings import DISABLED, OFFLINE, Seen, Sweep, needing
+from sundog.resource import trait
+
+UNHEARD = "no start of it is known of"
+BEGUN = "its start has begun, and nothing more was heard"
+LEFT = "its stop, or its start, has failed"
+KILLED = "it did not end when it was told to"
+
+
+def known_of(seen: Seen) -> str:
+    """What was not seen online, and nobody has reported of. What is neither off nor waiting has been run."""
+    if seen.state in (DISABLED, OFFLINE):
+        return BEGUN if seen.moving else UNHEARD
+    return LEFT
+
+
+def commands_of(group: Group) -> List[Resource]:
+    """Those whose processes SMF itself ends, where there is no stop command."""
+    return [one for one in group.resources if trait(one.type, "IN_CONTRACT")]
+
+
+def sweep(group: Group, epoch: int, left: Mapping[str, str]) -> Sweep:
+    """The direct stops of these resources, each with its reason; the last of the group first."""
+    commands = [one.name for one in commands_of(group) if one.name in left]
+    moored = {name for one in group.resources if trait(one.type, "CARRIES") for name in needing(group, one.name)}
+    tried = (UNHEARD, LEFT, KILLED)
+    return Sweep(group.name, epoch, tuple(one.name for one in reversed(group.resources) if one.name in left),
+                 unheard=tuple(name for name in commands if left[name] == UNHEARD),
+                 stranded=tuple(name for name in commands if left[name] not in tried and name in moored))

@@ -1,0 +1,48 @@
+"""What keeps a group from stopping on this host, asked of its types and of SMF's contracts. All calls block."""
+from typing import Dict, List, Sequence
+
+from sundog.config.model import Group
+from sundog.resource import hook, trait
+from sundog.solaris.contract import contracts
+from sundog.solaris.host import Host
+from sundog.solaris.storage import users
+
+ANSWER_S = 10.0                         # of a command that tells of a pool: all wait while one of them hangs
+_MOST = 5                               # processes that are named; the others are counted
+
+
+def holders(host: Host, group: Group, name: str) -> List[str]:
+    """Who would hold up the stop of a resource, as its type tells. Raises SundogError."""
+    one = next(one for one in group.resources if one.name == name)
+    ask = hook(one.type, "holders")
+    return [] if ask is None else list(ask(host, one.params))
+
+
+def lost(host: Host, group: Group) -> str:
+    """What of the group only a reset of this host ends, as a pool that is lost: neither it nor what is on it can stop.
+
+    Raises SundogError.
+    """
+    hasty = Host(lambda argv, *, timeout_s, **more: host.run(argv, timeout_s=min(timeout_s, ANSWER_S), **more))
+    for one in group.resources:
+        ask = hook(one.type, "lost")
+        why = ask(hasty, one.params) if ask is not None else ""
+        if why:
+            return f"{one.name}: {why}"
+    return ""
+
+
+def lingering(host: Host, group: Group) -> Dict[str, str]:
+    """The processes of the group's commands that run yet, without the stop methods themselves. Raises SundogError."""
+    begun = [one for one in contracts(host.run) if not one.zone and one.method != "stop"]
+    pids = {one.name: [pid for contract in begun if contract.fmri == one.instance(group.name)
+                       for pid in contract.members] for one in group.resources if trait(one.type, "IN_CONTRACT")}
+    return {name: named(host, those) for name, those in pids.items() if those}
+
+
+def named(host: Host, pids: Sequence[int]) -> str:
+    """"process 312 (postgres)", "processes 312 (postgres), 313 (postgres)"; by their numbers where ps fails."""
+    words = users.names(host.run, pids)
+    names = [f"{pid} ({words[pid]})" if pid in words else str(pid) for pid in pids[:_MOST]]
+    more = f" and {len(pids) - _MOST} more" if len(pids) > _MOST else ""
+    return f"process{'es' if len(pids) > 1 else ''} {', '.join(names)}{more}"

@@ -1,0 +1,85 @@
+"""Which groups this host could take: looked at twice a minute, and reported to the leader with each heartbeat."""
+import contextlib
+from concurrent.futures import Executor
+from functools import partial
+from typing import Dict, List, Mapping
+
+from sundog.core.lead import parting
+from sundog.core.ledger.events import Preflight
+from sundog.daemon.groups.host import Surroundings
+from sundog.daemon.groups.standby import Standby
+from sundog.daemon.loop import Daemon
+from sundog.daemon.settings.identity import Identity
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+
+PREFLIGHT_EACH_S = 30.0
+_FIRST_PREFLIGHT_S = 1.0
+
+
+class Readiness:
+    """`slow` is the thread that a hanging pool may hold."""
+
+    def __init__(self, daemon: Daemon, host: Surroundings, identity: Identity, slow: Executor) -> None:
+        self.daemon, self.host, self.identity, self.slow = daemon, host, identity, slow
+        self.loop, self.name = daemon.loop, daemon.name
+        self.unfit: Dict[str, str] = {}                 # what preflight found last
+        self.handed_over = False                        # the coordinator ends: no group is to come here any more
+        self._standby = Standby(daemon.tell)
+        self._cut_off: Dict[str, str] = {}              # while a look is under way: what the network lacks by now
+
+    def start(self) -> None:
+        self.loop.call_later(_FIRST_PREFLIGHT_S, self.look)
+
+    def look(self) -> None:
+        self.daemon.begin(self._look_ahead())
+
+    def network_changed(self) -> None:
+        self.daemon.begin(self._look_at_network())
+
+    async def _look_ahead(self) -> None:
+        self.daemon.orders.follow(self.daemon.settlement.cluster.protection)
+        self._say_identity(await self.loop.run_in_executor(self.slow, self.identity.troubles,
+                                                           self.daemon.settlement.cluster))
+        self._cut_off = {}
+        unfit = await self.loop.run_in_executor(self.slow, self.host.unfit, self.daemon.settlement.cluster,
+                                                self.name, self.daemon.execution.active(), self._known())
+        self.unfit = self._not_begun({**self._cut_off, **unfit})
+        self._standby.found(self.unfit, self.daemon.settlement.cluster.groups)
+        self.report()
+        self.loop.call_later(PREFLIGHT_EACH_S, self.look)
+
+    def _not_begun(self, found: Dict[str, str]) -> Dict[str, str]:
+        """Without groups that have begun to start here during the look, which took what they bring for leftovers."""
+        active = self.daemon.execution.active()
+        return {name: why for name, why in found.items() if name not in active}
+
+    async def _look_at_network(self) -> None:
+        """A switch that fails takes the links of several hosts: no group must be moved from one of them to the next."""
+        with contextlib.suppress(SundogError):
+            found = self._not_begun(await in_thread(self.loop, partial(
+                self.host.cut_off, self.daemon.settlement.cluster, self.name, self.daemon.execution.active())))
+            self._cut_off.update(found)
+            self.unfit = {**found, **self.unfit}      # that a link is back the next preflight says
+            self.report()
+
+    def _say_identity(self, troubles: List[str]) -> None:
+        said, self.daemon.identity = self.daemon.identity, "; ".join(troubles)
+        if self.daemon.identity not in ("", said):
+            self.daemon.tell("IDENTITY-WRONG", "error", self.daemon.identity)
+        elif said and not troubles:
+            self.daemon.tell("IDENTITY-RIGHT", "notice", "this host's name and its key file are those of the cluster")
+
+    def _known(self) -> Dict[str, Mapping[str, str]]:
+        """By group, what the cluster tells its things by from others of their names."""
+        return {name: entry.known for name, entry in self.daemon.node.ledger.groups.items()}
+
+    def report(self) -> None:
+        """What preflight found, and what the probes say against every group that does not run here."""
+        sick, active = self.daemon.health.unfit, self.daemon.execution.active()
+        leaves = {}
+        if self.handed_over:
+            sick, active, leaves = parting.LEAVING, (), {parting.MARK: parting.LEAVING}
+        groups = self.daemon.settlement.cluster.groups if sick else {}
+        ill = {name: sick for name, group in groups.items() if self.name in group.nodes and name not in active}
+        self.daemon.happen(Preflight({**self.unfit, **ill, **leaves}))

@@ -1,0 +1,65 @@
+"""Carries a stretch of time-outs to this host's methods and monitors, and takes it back."""
+import asyncio
+import os
+from concurrent.futures import Executor
+from typing import Dict, Optional, Tuple
+
+from sundog.config.install import write_whole
+from sundog.config.model import Cluster
+from sundog.control.client import STRETCH
+from sundog.core.ledger.timeouts import factor
+from sundog.daemon.coordinator import Coordinator
+from sundog.daemon.groups.host import Surroundings
+from sundog.errors import SundogError
+
+_AGAIN_S = 5.0
+
+Limits = Tuple[str, Dict[str, float]]   # the configuration whose instances have them, and factors by group
+_PLAIN: Limits = ("", {})
+
+
+class Stretching:
+    """`pool` is the one thread that writes SMF instances."""
+
+    def __init__(self, daemon: Coordinator, host: Surroundings, pool: Executor, run: str, var: str) -> None:
+        self._daemon, self._host, self._pool = daemon, host, pool
+        # SMF's repository outlasts a boot, so the sign that it has stretched limits must, too.
+        self._factors, self._sign = os.path.join(run, STRETCH), os.path.join(var, "stretched")
+        self._written: Optional[Limits] = None if os.path.exists(self._sign) else _PLAIN
+        self._wanted, self._writing = _PLAIN, False
+
+    def follow(self) -> None:
+        """The ledger or the configuration has changed."""
+        daemon, stretches = self._daemon, self._daemon.node.ledger.stretches
+        factors = {name: factor(stretches, name) for name in daemon.cluster.groups} if stretches else {}
+        wanted = (daemon.cluster.digest, factors) if factors else _PLAIN
+        if wanted != self._wanted:
+            self._wanted = wanted
+            for name, track in daemon.execution.tracks.items():
+                track.stretch = factors.get(name, 1.0)
+            daemon.watched.retimed()
+        if wanted != self._written and not self._writing:
+            self._writing = True
+            daemon.begin(self._catch_up())
+
+    async def _catch_up(self) -> None:
+        daemon, said = self._daemon, False
+        while self._written != self._wanted:
+            wanted, self._written = self._wanted, None
+            try:
+                await daemon.loop.run_in_executor(self._pool, self._write, daemon.cluster, wanted[1])
+                self._written = wanted
+            except (SundogError, OSError) as error:
+                if not said:
+                    daemon.tell("STRETCH-FAILED", "warning", f"the time limits of methods stay as they were: {error}")
+                said = True
+                await asyncio.sleep(_AGAIN_S)
+        self._writing = False
+
+    def _write(self, cluster: Cluster, factors: Dict[str, float]) -> None:
+        write_whole(self._sign, b"")
+        write_whole(self._factors, "".join(f"{group} {times}\n" for group, times in factors.items()).encode())
+        self._host.stretch(cluster, factors)
+        if not factors:
+            os.unlink(self._factors)
+            os.unlink(self._sign)

@@ -1,0 +1,369 @@
+"""What SMF is doing with one group here, and what that means. Pure: states, outcomes and time come in, findings go out.
+
+The methods report their outcome at once; a look at all states (execute.py) tells the rest: what cannot report, what an
+operator did, and that everything is really disabled.
+"""
+from dataclasses import replace
+from typing import List, Mapping, Optional, Set, Tuple
+
+from sundog.config.model import Group
+from sundog.core.ledger import events
+from sundog.daemon.groups.findings import (
+    DISABLED,
+    MAINTENANCE,
+    ONLINE,
+    Added,
+    Disable,
+    Enable,
+    Finding,
+    Seen,
+    States,
+    Sweep,
+    needing,
+)
+from sundog.daemon.groups.instances import Instances
+from sundog.daemon.groups.leftovers import LEFT, commands_of, known_of, sweep
+from sundog.daemon.groups.outcomes import Outcomes
+from sundog.daemon.groups.stopping import STUCK_S, Ended, Stopping
+
+IDLE, HELD, ACTIVATING, ACTIVE, DEACTIVATING = "idle", "held", "activating", "active", "deactivating"
+#: A resource goes down with all that needs it; then the group comes up, as it does after a stop that was given up.
+RESTARTING, RETURNING = "restarting", "returning"
+
+
+class Track(Instances):
+    """One group on this node."""
+
+    def __init__(self, group: Group) -> None:
+        super().__init__(group)
+        self.phase = IDLE
+        self.epoch = 0
+        self._outcomes = Outcomes(self.names)
+        self._scope = self._fmris                       # what the last stop was, or is, about
+        self._restarts = ""                             # the resource that is restarted
+        self._gentle = False                            # the stop is given up where it fails
+        self._given_up = ""                             # why the stop before this start has not been carried out
+        self._begin()
+
+    def _begin(self, left: Mapping[str, str] = {}) -> None:
+        self._outcomes.begin(left)
+        self._stopping = Stopping(self, self._outcomes)
+        self._await(())
+        self._told: Set[str] = set()
+        self._enabled_seen = False
+        self._measure_anew()
+        self.sweeping: Optional[Sweep] = None           # the direct stops that are waited for
+        self._mending: Tuple[str, ...] = ()             # on their way out of maintenance, to be started again
+
+    @property
+    def fmris(self) -> Tuple[str, ...]:
+        return self._fmris
+
+    @property
+    def roots(self) -> Tuple[str, ...]:
+        """The instances that need nothing: started first and stopped last; of a restart, what it is about."""
+        if self.phase == RESTARTING:
+            return tuple(fmri for fmri, name in self.names.items() if name == self._restarts)
+        return tuple(one.instance(self.group.name) for one in self.group.resources if not one.needs) or self._fmris
+
+    @property
+    def stops(self) -> bool:
+        """Does something go down now, by our order?"""
+        return self.phase in (DEACTIVATING, RESTARTING)
+
+    @property
+    def gentle(self) -> bool:
+        """Is a stop under way that is given up where it fails?"""
+        return self._gentle and self.phase == DEACTIVATING
+
+    @property
+    def rises(self) -> bool:
+        return self.phase in (ACTIVATING, RETURNING)
+
+    def follow(self, group: Group) -> List[Finding]:
+        """The same resources under other settings, and perhaps more of them, which start if the group is up."""
+        before = self.names
+        self._name(group)
+        added = tuple(fmri for fmri in self.names if fmri not in before)
+        self.states.update(dict.fromkeys(added, Seen(DISABLED, False)))
+        self._await((*self._adding, *added) if self.phase == ACTIVE else ())
+        return [Enable(added)] if added and (self.phase == ACTIVE or self.rises and not self._mending) else []
+
+    def _await(self, adding: Tuple[str, ...]) -> None:
+        """An added resource is not watched until it has started: a mistake in it must not restart or move the group."""
+        self._adding, group = adding, self.group
+        absent = {self.names[fmri] for fmri in adding}
+        self.watched = group if not absent else replace(
+            group, resources=tuple(one for one in group.resources if one.name not in absent),
+            monitors=tuple(one for one in group.monitors if one.resource not in absent))
+
+    # ---- orders from the core
+
+    def adopt(self, states: States, assigned: Optional[str] = None) -> Optional[str]:
+        """What runs here already when the daemon starts: "online", "partial", "stop-failed", or None for nothing.
+
+        `assigned`: what the cluster has of it here, which is taken for it where all is disabled.
+        """
+        self.states = self._mine(states)
+        resources = [seen for fmri, seen in self.states.items() if fmri in self.names]
+        if assigned == "stop-failed":
+            self._outcomes.start_errors = {fmri: LEFT for fmri in self.names if self.states[fmri].state != ONLINE}
+        if all(seen.state == ONLINE for seen in self.states.values()):
+            self.phase = ACTIVE
+            return "online"
+        if all(seen.state == DISABLED and not seen.moving for seen in resources):
+            if self.states[self.group.instance].state != DISABLED:
+                # Enabled for ever: left from an svcadm enable before the boot, no wish of now.
+                self._told.add("operator-enabled")
+            self.phase = IDLE if assigned is None else HELD
+            return assigned
+        self.phase = HELD
+        in_maintenance = any(seen.state == MAINTENANCE for seen in resources)
+        rest_is_down = all(seen.state in (DISABLED, MAINTENANCE) for seen in resources)
+        return "stop-failed" if in_maintenance and rest_is_down else "partial"
+
+    def activate(self, epoch: int) -> List[Finding]:
+        """What failed while this daemon was away is in maintenance yet: it is started again with what waits for it."""
+        if self.phase == IDLE:
+            self._outcomes.permitted = set()
+        broken = self.in_maintenance() if self.phase == HELD else []
+        self._outcomes.refusals, self._scope = {}, self._fmris
+        self.phase, self.epoch = ACTIVATING, epoch
+        return self._mend(broken)
+
+    def deactivate(self, epoch: int, gentle: bool = False) -> None:
+        """`gentle`: where it does not stop, all of it is started again."""
+        self.epoch, self._restarts, self._gentle = epoch, "", gentle
+        self._take_down(DEACTIVATING, self._fmris)
+
+    def restart(self, epoch: int, resource: str) -> Tuple[str, ...]:
+        """The instances that must go down for it: with it what needs it, and whatever is in maintenance."""
+        self.epoch, self._restarts, self._gentle = epoch, resource, False
+        names = needing(self.group, resource)
+        self._take_down(RESTARTING, tuple(fmri for fmri in self._fmris if self.names.get(fmri) in names
+                                          or self.states.get(fmri) == Seen(MAINTENANCE, False)))
+        return self._scope
+
+    def _take_down(self, phase: str, scope: Tuple[str, ...]) -> None:
+        self.phase, self._scope = phase, scope
+        self._begin(self._outcomes.left())
+        for fmri in self.names:
+            # A start that failed may not have been heard of: SMF tries it again, and this daemon may be a later one.
+            seen = self.states.get(fmri, Seen(DISABLED, False))
+            if fmri in scope and seen.state != ONLINE and fmri not in self._outcomes.refusals:
+                self._outcomes.start_errors.setdefault(fmri, known_of(seen))
+
+    def order_failed(self, now: float, reason: str, enabling: bool) -> List[Finding]:
+        """svcadm itself failed; what was ordered before it does not matter any more."""
+        if enabling != self.rises:
+            return []
+        if self.rises:
+            return self._came_up(False, reason)
+        return self._ended(False, reason) if self.stops and self._stopping.refused(now) else []
+
+    # ---- what the world says
+
+    def permitted(self, resource: str) -> None:
+        """A start method of it is given its permit now."""
+        for fmri, name in self.names.items():
+            if name == resource:
+                self._outcomes.permit(fmri)
+
+    def outcome(self, fmri: str, method: str, ok: bool, error: str, refused: bool = False) -> List[Finding]:
+        """A method reports its end; `refused`: it had no permit, and has done nothing."""
+        if method == "stop":
+            self._outcomes.stopped(fmri, ok, error)
+            return []
+        self._outcomes.started(fmri, ok, error, refused)
+        if ok and fmri in self.states:
+            self.states[fmri] = Seen(ONLINE, False)
+        if ok and fmri == self.group.instance and self.rises:
+            # SMF starts it last. A look that was under way may have left older states.
+            self.states = dict.fromkeys(self.states, Seen(ONLINE, False))
+            return self._came_up(True)
+        return []
+
+    def look(self, now: float, states: States) -> List[Finding]:
+        """All instances as svcs shows them now."""
+        self._take(now, states)
+        if self._mending:
+            return self._look_mending(now)
+        if self.rises:
+            return self._look_activating(now)
+        if self.phase == ACTIVE:
+            return self._look_adding() + self._look_active()
+        if self.stops:
+            return self._look_deactivating(now)
+        return self._look_idle() if self.phase == IDLE else []
+
+    def not_passed_on(self) -> None:
+        """That the group is disabled was not taken for an operator's word: the next look finds it again."""
+        self._told.discard("operator-disabled")
+
+    def kept(self, epoch: int, why: str) -> List[Finding]:
+        """A stop is not begun. What was found meanwhile has not been listened to: it is told again."""
+        self._told.clear()
+        if self.states[self.group.instance].state == DISABLED:      # by the operator who wanted it so
+            self.epoch, self._restarts, self._scope = epoch, "", self._fmris
+            return self._return(why)
+        return [events.Deactivated(self.group.name, epoch, False, why, kept=True)]
+
+    def lost(self, epoch: int, why: str) -> List[Finding]:
+        """A stop is not begun, since nothing here can stop any more."""
+        self.phase = HELD
+        return [events.Deactivated(self.group.name, epoch, False, why)]
+
+    def hopeless(self, reason: str) -> List[Finding]:
+        """The stop that is under way cannot end."""
+        return self._ended(False, reason, final=True) if self.stops else []
+
+    def swept(self, ok: bool, reason: str, final: bool = False) -> List[Finding]:
+        """The stops that a Sweep asked for are through. `final`: what is left lets nothing be started beside it."""
+        if not self.rises:
+            return self._ended(ok, reason, final)
+        self._mending = ()
+        return self._came_up(False, reason) if final else self._start_again()
+
+    # ---- looking
+
+    def _look_activating(self, now: float) -> List[Finding]:
+        name = self.group.name
+        maintenance = self.in_maintenance()
+        if maintenance and self._enabled_seen:
+            return self._came_up(False, self.reason(maintenance[0], self._outcomes.of_starts()))
+        if all(seen.state == ONLINE for seen in self.states.values()):
+            return self._came_up(True)
+        own = self.states[self.group.instance]
+        if own == Seen(DISABLED, False) and self._enabled_seen:
+            return self._once("operator-disabled", events.OperatorDisabled(name))
+        self._enabled_seen = self._enabled_seen or own.state != DISABLED
+        if self.stuck(now, STUCK_S):
+            return self._came_up(False, f"stuck for {STUCK_S:g} s: {self.others(ONLINE)}")
+        return []
+
+    def _came_up(self, ok: bool, reason: str = "") -> List[Finding]:
+        """A start has come to its end: the first one here, or that after a restart or a stop that was given up."""
+        name, epoch, given_up = self.group.name, self.epoch, self._given_up
+        if self.phase == ACTIVATING:
+            self.phase = ACTIVE if ok else HELD
+            return [events.Activated(name, epoch, ok, reason)]
+        self.phase = ACTIVE
+        if self._restarts:
+            self._told.update(() if ok else ("failed",))
+            return [events.Restarted(name, epoch, self._restarts, ok and not given_up, given_up or reason)]
+        # What has not come up again shows at the next look, as the failure of an active group.
+        return [events.Deactivated(name, epoch, False, given_up, kept=True)]
+
+    def _look_adding(self) -> List[Finding]:
+        findings: List[Finding] = []
+        for fmri in self._adding:
+            if self.states[fmri] == Seen(ONLINE, False):
+                self._await(tuple(other for other in self._adding if other != fmri))
+                findings.append(Added(self.names[fmri]))
+            elif self.states[fmri] == Seen(MAINTENANCE, False):
+                findings += self._once(fmri, Added(self.names[fmri], self.reason(fmri, self._outcomes.of_starts())))
+            elif self.states[fmri] == Seen(DISABLED, False):
+                findings.append(Enable((fmri,)))        # svcadm has failed
+        return findings
+
+    def _look_active(self) -> List[Finding]:
+        name = self.group.name
+        maintenance = [fmri for fmri in self.in_maintenance() if fmri not in self._adding]
+        if maintenance:
+            fmri, said = maintenance[0], {**self._outcomes.of_starts(), **self._outcomes.stop_errors}
+            reason = said.get(fmri) or self.reason(fmri, {})
+            return self._once("failed", events.GroupFailed(name, self.names.get(fmri, ""), reason))
+        self._told.discard("failed")
+        own = self.states[self.group.instance]
+        if own.state == DISABLED and not own.moving:
+            return self._once("operator-disabled", events.OperatorDisabled(name))
+        return []
+
+    def _look_deactivating(self, now: float) -> List[Finding]:
+        if self.sweeping is not None:
+            return []
+        found = self._stopping.look(now, self._scope)
+        if isinstance(found, Ended):
+            return self._sweep() if found.ok else self._ended(*found)
+        return [] if found is None else [found]
+
+    def _sweep(self) -> List[Finding]:
+        """All is disabled: stop what SMF may not have stopped, the last of the group first."""
+        left = {self.names[fmri]: why for fmri, why in self._outcomes.left().items()
+                if fmri in self.names and fmri in self._scope}
+        if not left:
+            return self._ended(True, "")
+        self.sweeping = sweep(self.group, self.epoch, left)
+        return [self.sweeping]
+
+    def _look_idle(self) -> List[Finding]:
+        """Nothing of the group may be enabled here: whoever enabled it meant the cluster, or went around it."""
+        own = self.states[self.group.instance]
+        astray = tuple(fmri for fmri in self.names
+                       if self.states[fmri].state != DISABLED and not self.states[fmri].moving)
+        findings: List[Finding] = []
+        if own.state != DISABLED and not own.moving:
+            # Lasting: the wish goes to the cluster now, and must not come up again at the next boot.
+            findings.append(Disable((self.group.instance,), "the cluster decides", lasting=True))
+            findings += self._once("operator-enabled", events.OperatorEnabled(self.group.name))
+        elif own.state == DISABLED:
+            self._told.discard("operator-enabled")
+        if astray:
+            findings.append(Disable(astray, "enabled outside the cluster: use sundog group online", lasting=True))
+        return findings
+
+    def _ended(self, ok: bool, reason: str, final: bool = False) -> List[Finding]:
+        """A stop has come to its end. `final`: nothing can be started here again."""
+        if self.phase == RESTARTING or self._gentle and not ok:
+            if not final:
+                return self._return(reason)
+            if self.phase == RESTARTING:
+                self._given_up = reason
+                return self._came_up(False)
+        epoch, left = self.epoch, {} if ok else self._outcomes.left()
+        self.phase = IDLE if ok else HELD
+        self._begin(left)               # the stop may be tried again
+        return [events.Deactivated(self.group.name, epoch, ok, reason)]
+
+    # ---- starting again
+
+    def _return(self, given_up: str) -> List[Finding]:
+        """Bring all of the group up here again; `given_up`: why the stop before this has failed."""
+        self.phase, self._given_up = RETURNING, given_up
+        return self._mend(self.in_maintenance())
+
+    def _mend(self, broken: List[str]) -> List[Finding]:
+        """Take these out of their maintenance, and bring all up."""
+        left = {fmri: LEFT for fmri in broken if fmri in self.names}
+        self._begin(left)
+        self._mending = tuple(broken)
+        return [Disable(self._mending, "")] if broken else self._start_again()
+
+    def _look_mending(self, now: float) -> List[Finding]:
+        """SMF leaves a maintenance by a disable, and knows no more of the processes that a failed stop has left."""
+        if self.sweeping is not None:
+            return []
+        if any(self.states[fmri] != Seen(DISABLED, False) for fmri in self._mending):
+            if not self.stuck(now, STUCK_S):
+                return []
+            self.still_since = now
+            return [Disable(self._mending, "")]
+        commands = tuple(one.name for one in commands_of(self.group)
+                         if one.instance(self.group.name) in self._mending)
+        if commands:
+            self.sweeping = Sweep(self.group.name, self.epoch, commands)
+            return [self.sweeping]
+        self._mending = ()
+        return self._start_again()
+
+    def _start_again(self) -> List[Finding]:
+        own = self.group.instance
+        # What an operator has disabled meanwhile stays so: of a restart the group's own instance is no part.
+        self.sweeping, self._enabled_seen = None, own not in self._scope
+        return [Enable(tuple(fmri for fmri in self._fmris if fmri != own or own in self._scope))]
+
+    def _once(self, what: str, finding: Finding) -> List[Finding]:
+        if what in self._told:
+            return []
+        self._told.add(what)
+        return [finding]

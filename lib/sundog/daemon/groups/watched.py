@@ -1,0 +1,340 @@
+"""What the monitor (sundog-monitord) is to look at on this host, and what it has found: for the core and the status.
+
+The coordinator works without it, and says so. Instants are seconds of the loop's clock.
+"""
+import asyncio
+import contextlib
+from functools import partial
+from typing import Any, Callable, Dict, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Set, Tuple
+
+from sundog.config.model import Cluster, Group, Resource
+from sundog.core.group.recovery import by_monitor
+from sundog.core.ledger import upkeep
+from sundog.core.ledger.events import (
+    Configured,
+    Deactivated,
+    Event,
+    Identified,
+    ResourceIll,
+    ResourceWell,
+    Restarted,
+)
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.timeouts import Stretch, factor
+from sundog.daemon.groups.execute import Execution
+from sundog.daemon.groups.track import ACTIVE
+from sundog.daemon.monitors import compare, verdicts
+from sundog.daemon.monitors.own import HOST, OwnMonitors
+from sundog.daemon.monitors.verdicts import BAD, GOOD, OFF, WAITING, Found
+from sundog.daemon.tasks import Tasks, in_thread
+from sundog.errors import SundogError
+from sundog.resource.parts.instances import properties
+
+NO_MONITOR = "no monitor runs: svcadm enable system/sundog/monitor"
+#: A monitor that was killed is back sooner, and so is one that has not been enabled yet.
+MISSED_AFTER_S = 60.0
+_ENABLED_AFTER_S, _ENABLE_AGAIN_S = 1.0, 60.0
+
+Plain = Dict[str, Any]
+
+
+class Online(NamedTuple):
+    """A group that is online here. `run` tells one time that it is from the next with the same epoch."""
+    group: Group
+    epoch: int
+    run: int
+
+
+class Ill(NamedTuple):
+    """What the core has been told of a resource. `by`: who has found that, itself or a monitor of its group."""
+    epoch: int
+    run: int
+    said: str
+    cure: str
+    by: str
+
+
+class Watched:
+    """`ledger` gives the newest that this node knows; `happen` takes events for the core."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, node: str, execution: Execution, ledger: Callable[[], Ledger],
+                 happen: Callable[[Event], None], tell: Callable[..., None]) -> None:
+        self._loop, self._node, self._execution, self._ledger = loop, node, execution, ledger
+        self._happen, self._tell = happen, tell
+        self._online: Dict[str, Online] = {}
+        self._runs = 0
+        self._found: Dict[Tuple[str, str], Tuple[int, Found, float]] = {}       # under which run, and since when
+        self._ill: Dict[Tuple[str, str], Ill] = {}
+        self._warned: Dict[Tuple[str, str], str] = {}
+        self._monitors: List[asyncio.Event] = []
+        self._missed: Optional[asyncio.TimerHandle] = None
+        self._is_missed = False
+        self._changed_at = loop.time()                          # when the last monitor came or went
+        self.timings: Mapping[str, Tuple[float, float]] = {}    # GROUP.MONITOR -> its last and its slowest answer
+        self._upkeep: upkeep.Entries = {}
+        self._own: Optional[OwnMonitors] = None
+        self._tasks = Tasks(loop, "the recovery for a monitor")
+        self._comparisons: Dict[Tuple[str, str], "asyncio.Task[None]"] = {}
+
+    def attach(self, cluster: Cluster, try_on: compare.Try, condemn: Callable[[], None],
+               journal: Iterable[Mapping[str, Any]] = ()) -> None:
+        """What monitors need beyond their group: other hosts to compare with, and the reset of this one."""
+        self._try_on = try_on
+        self._own = OwnMonitors(self._loop, lambda: self._ledger().upkeep, self._tell, self._tasks.begin, condemn)
+        self._own.recall(journal)
+        self._own.configure(cluster.monitors)
+
+    # ---- what is to be looked at
+
+    def follow(self, event: Event) -> None:
+        """This has happened: tell the monitor at once if another group is online here, or one is not any more."""
+        if isinstance(event, (Restarted, Deactivated)):
+            self._online.pop(event.group, None)                 # if it is online after that it is so anew
+        self._follow()
+        if isinstance(event, Configured) and self._own is not None:
+            self._own.configure(event.cluster.monitors)
+            for changed in self._monitors:
+                changed.set()
+        if isinstance(event, Configured) or self._ledger().upkeep != self._upkeep:
+            self._judge_all()
+
+    def retimed(self) -> None:
+        """A stretch of time-outs has begun or ended."""
+        for changed in self._monitors:
+            changed.set()
+
+    def started(self, group: str) -> None:
+        """A start method begins or ends. Where the group is online SMF has started again what died: it may take time.
+        """
+        if self._online.pop(group, None) is not None:
+            self._follow()
+
+    def _follow(self) -> None:
+        active = [track.watched for track in self._execution.tracks.values() if track.phase == ACTIVE]
+        if len(active) == len(self._online) and all(map(self._is_known, active)):
+            return
+        before, self._online = self._online, {}
+        for group in active:
+            old, epoch = before.get(group.name), self._epoch(group.name)
+            if old is None or old.epoch != epoch:
+                self._runs += 1
+                old = Online(group, epoch, self._runs)
+            self._online[group.name] = old._replace(group=group)
+            self._forget_monitors(group)
+        for changed in self._monitors:
+            changed.set()
+        self._expect()
+
+    def _forget_monitors(self, group: Group) -> None:
+        """What one has found that the configuration has no more makes nothing ill."""
+        names = named(group) - {name for one in group.monitors for name in one.members}
+        for resource in group.resources:
+            ill = self._ill.get((group.name, resource.name))
+            if ill is not None and ill.by not in names:
+                del self._ill[group.name, resource.name]
+                self._happen(ResourceWell(group.name, resource.name))
+
+    def _epoch(self, group: str) -> int:
+        entry = self._ledger().groups.get(group)
+        return entry.epoch if entry is not None else 0
+
+    def _is_known(self, group: Group) -> bool:
+        known = self._online.get(group.name)
+        # Groups that differ only in how they are watched are equal.
+        return known is not None and known.group is group and known.epoch == self._epoch(group.name)
+
+    def wanted(self) -> Plain:
+        """As the control socket tells it (docs/developer/architecture.md)."""
+        groups = {
+            name: {"epoch": one.epoch, "run": one.run, "resources": {
+                resource.name: _resource(one.group, resource) for resource in one.group.resources if resource.watch.on},
+                **({"monitors": verdicts.specs(one.group.monitors)} if one.group.monitors else {})}
+            for name, one in self._online.items()}
+        if self._own is not None and self._own.monitors:
+            groups[HOST] = {"epoch": 0, "run": 0, "resources": {}, "monitors": verdicts.specs(self._own.monitors)}
+        return {"node": self._node, "groups": stretched(groups, self._ledger().stretches)}
+
+    @contextlib.contextmanager
+    def by(self, changed: asyncio.Event) -> Iterator[None]:
+        """A monitor listens; `changed` is set whenever `wanted` gives something else."""
+        self._monitors.append(changed)
+        self._came_or_went()
+        try:
+            yield
+        finally:
+            self._monitors = [one for one in self._monitors if one is not changed]
+            if not self._monitors:
+                self._found.clear()
+                self.timings = {}
+                for comparison in self._comparisons.values():
+                    comparison.cancel()
+                if self._own is not None:
+                    self._own.forget()
+            self._came_or_went()
+
+    def _came_or_went(self) -> None:
+        self._changed_at = self._loop.time()
+        if self._monitors and self._is_missed:
+            self._is_missed = False
+            self._tell("MONITOR-BACK", "notice", "what runs here is looked at again")
+        self._expect()
+
+    def _expect(self) -> None:
+        """Say so if something runs here for long without being looked at."""
+        if self._monitors or not self._online:
+            if self._missed is not None:
+                self._missed.cancel()
+            self._missed = None
+        elif self._missed is None and not self._is_missed:
+            self._missed = self._loop.call_later(MISSED_AFTER_S, self._miss)
+
+    def _miss(self) -> None:
+        self._missed, self._is_missed = None, True
+        self._tell("MONITOR-MISSED", "warning", f"nobody looks at what runs here, {NO_MONITOR}")
+
+    def close(self) -> None:
+        self._tasks.cancel()
+        if self._missed is not None:
+            self._missed.cancel()
+
+    # ---- what was found
+
+    def found(self, group: str, epoch: int, resource: str, found: Found) -> None:
+        """A verdict, on a resource or by the monitor of that name."""
+        if group == HOST and self._own is not None:
+            self._own.found(resource, found)
+        online = self._online.get(group)
+        if online is None or online.epoch != epoch:
+            return
+        key, take = (group, resource), partial(self._take, group, online.run, resource)
+        if key in self._comparisons:
+            self._comparisons.pop(key).cancel()
+        monitor = next((one for one in online.group.monitors if one.name == resource and one.compared), None)
+        others = [node for node in online.group.nodes if node != self._node]
+        if monitor is not None and found.state == BAD and others:
+            self._comparisons[key] = self._tasks.begin(
+                compare.compare(self._try_on, group, monitor, self._node, others, found, take))
+        else:
+            take(found)
+
+    def _take(self, group: str, run: int, name: str, found: Found) -> bool:
+        """False: it is of no use, as what it is about does not run here any more, or is being restarted."""
+        online, track = self._online.get(group), self._execution.tracks.get(group)
+        if online is None or online.run != run or track is None or track.phase != ACTIVE \
+                or name not in named(online.group):
+            return False
+        self._keep(online, name, found)
+        self._combine(online)
+        return True
+
+    def _combine(self, online: Online) -> None:
+        for name, found in verdicts.combinations(online.group.monitors, self._upkeep, online.group.name,
+                                                 lambda member: self._of(online, member)[0]).items():
+            self._keep(online, name, found)
+
+    def _keep(self, online: Online, name: str, found: Found) -> None:
+        key = online.group.name, name
+        before, since = self._of(online, name)
+        self._found[key] = online.run, found, \
+            since if before is not None and before.state == found.state else self._loop.time()
+        self._warn(key, found)
+        if found.known and (before is None or before.known != found.known):
+            self._happen(Identified(online.group.name, found.known))
+        concerns = next((one.resource for one in online.group.monitors if one.name == name), name)
+        self._judge(online, concerns, name if found.state == GOOD else "")
+
+    def _judge_all(self) -> None:
+        """Other verdicts count now: something was suspended, resumed or configured."""
+        self._upkeep = self._ledger().upkeep
+        for online in list(self._online.values()):
+            self._combine(online)
+            for resource in online.group.resources:
+                self._judge(online, resource.name, "")
+        if self._own is not None:
+            self._own.judge()
+
+    def _judge(self, online: Online, resource: str, well: str) -> None:
+        """Is the resource ill by itself, or by one of its monitors? `well`: who has just found it good."""
+        key = online.group.name, resource
+        monitors = [one.name for one in verdicts.acting(online.group.monitors, self._upkeep, online.group.name)
+                    if one.resource == resource]
+        found = ((by, self._of(online, by)[0]) for by in (resource, *monitors))
+        ill = next((Ill(online.epoch, online.run, by_monitor(by, one.said) if by in monitors else one.said, one.cure,
+                        by) for by, one in found if one is not None and one.state == BAD), None)
+        old = self._ill.get(key)
+        if ill is not None and ill != old:
+            self._ill[key] = ill
+            self._happen(ResourceIll(*key, ill.said, ill.cure))
+        elif ill is None and old is not None and old.by == well:
+            del self._ill[key]
+            if old.epoch == online.epoch:
+                self._happen(ResourceWell(*key))
+
+    def _of(self, online: Online, resource: str) -> Tuple[Optional[Found], float]:
+        """What was found last of a group's resource since it is online, and since when its state is that."""
+        run, found, since = self._found.get((online.group.name, resource), (0, None, 0.0))
+        return (found, since) if run == online.run else (None, 0.0)
+
+    def _warn(self, key: Tuple[str, str], found: Found) -> None:
+        kind = found.kind_of_warning
+        if kind and kind != self._warned.get(key):
+            self._tell("RESOURCE-WARNING", "warning", f"{key[1]}: {found.warning}", group=key[0])
+        self._warned[key] = kind
+
+    def told(self, group: Group) -> Plain:
+        """By resource, for the status. Of what runs elsewhere only that it is not to be looked at."""
+        return {one.name: self._row(group, one.name) if one.watch.on else
+                {"state": OFF, "said": "its watch is off", "for_s": 0.0}
+                for one in group.resources if not one.watch.on or group.name in self._online}
+
+    def answers(self, group: Group) -> Plain:
+        """By monitor, for the status."""
+        away = {"state": OFF, "said": f"{group.name} is not online here", "for_s": 0.0}
+        return {one.name: {"type": one.type, "resource": one.resource,
+                           **(self._row(group, one.name) if group.name in self._online else away)}
+                for one in group.monitors}
+
+    def _row(self, group: Group, name: str) -> Plain:
+        found, since = self._of(self._online[group.name], name)
+        if found is None:
+            found, since = Found(WAITING, "" if self._monitors else NO_MONITOR), self._changed_at
+        return found.row(self._loop.time() - since)
+
+    def of_host(self) -> Plain:
+        """By monitor of the host itself, for the status."""
+        return {} if self._own is None else self._own.rows("" if self._monitors else NO_MONITOR)
+
+
+def named(group: Group) -> Set[str]:
+    """Its resources, and its monitors, which have other names."""
+    return {one.name for one in group.resources} | {one.name for one in group.monitors}
+
+
+def stretched(groups: Plain, stretches: Mapping[str, Stretch]) -> Plain:
+    """The same, with the time that each look has while time-outs are stretched."""
+    for name, group in groups.items() if stretches else ():
+        for look in (*group["resources"].values(), *group.get("monitors", {}).values()):
+            for limit in look.keys() & {"within_s", "start_wait_s"}:
+                look[limit] *= factor(stretches, name)
+    return groups
+
+
+def _resource(group: Group, resource: Resource) -> Plain:
+    params = {name: text for name, text in properties(group, resource).items()
+              if text and name not in ("group", "resource")}
+    return {"type": resource.type, "params": params, "every_s": resource.watch.every_s,
+            "within_s": resource.watch.within_s, "needs": list(resource.needs)}
+
+
+async def enabled(loop: asyncio.AbstractEventLoop, enable: Callable[[], None]) -> None:
+    """Have the monitor enabled, when the start of the coordinator itself is through.
+
+    After an upgrade SMF may not have its manifest yet.
+    """
+    pause_s = _ENABLED_AFTER_S
+    while True:
+        await asyncio.sleep(pause_s)
+        with contextlib.suppress(SundogError):
+            await in_thread(loop, enable)
+            return
+        pause_s = _ENABLE_AGAIN_S

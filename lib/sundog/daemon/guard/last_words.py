@@ -1,0 +1,95 @@
+"""A host that resets itself sends the reason and its last journal lines to the others, which keep them.
+
+A reset writes nothing to disk, so the host's own journal loses them. They go out as datagrams: nothing is waited for.
+"""
+import asyncio
+import json
+import os
+import zlib
+from typing import Any, Callable, List, Optional
+
+from sundog.daemon.journal import Entry, Journal, stamped
+from sundog.incident.entries import LAST_WORDS
+from sundog.link.codec import ROOM
+from sundog.link.lan import Lan
+
+LINES, LONGEST_TEXT = 12, 300
+_KEPT_BYTES, _KEPT_LINES = 256 << 10, 300
+_RESETS = ("SELF-FENCING", "HOST-RESET")
+_FIELDS = ("time", "code", "severity", "group", "node", "text")
+#: Of the cluster's timeout: how long before the deadline its end is announced.
+_AHEAD = 0.05
+
+
+class LastWords:
+    """`understood`: do all nodes run a version that knows these datagrams?"""
+
+    def __init__(self, lan: Lan, journal: Journal, understood: Callable[[], bool]) -> None:
+        self._lan, self._journal, self._understood = lan, journal, understood
+        self._kept = Journal(os.path.join(os.path.dirname(journal.path), LAST_WORDS), journal.say, _KEPT_BYTES,
+                             _KEPT_LINES)
+        self._final = False
+        lan.last_words = self._heard
+        journal.follow(self._follow)
+
+    def kept(self) -> List[Entry]:
+        return [entry for entry in self._kept.last(_KEPT_LINES) if _whole(entry) and "host" in entry]
+
+    def before(self, condemn: Callable[[], None], why: Callable[[], str]) -> Callable[[], None]:
+        """`condemn`, announced first: failfast ends the host before the next line runs."""
+        def announced() -> None:
+            try:
+                self._say(f"{self._lan.name} resets itself: {why()}")
+            finally:
+                condemn()
+        return announced
+
+    async def watch(self, deadline: Callable[[], Optional[float]]) -> None:
+        """Announce a deadline that is about to pass. Runs until the daemon ends."""
+        try:
+            while True:
+                at, timeout_s = deadline(), self._lan.cluster.timing.timeout_s
+                left_s = timeout_s if at is None else at - self._lan.loop.time()
+                if left_s > _AHEAD * timeout_s:
+                    await asyncio.sleep(min(left_s - _AHEAD * timeout_s, timeout_s / 2))
+                    continue
+                self._say(f"{self._lan.name} resets itself in {max(left_s, 0):.2f} s unless a leader renews its lease",
+                          final=False)
+                await asyncio.sleep(timeout_s)
+        finally:
+            self._kept.close()
+
+    def _follow(self, entry: Entry) -> None:
+        if entry["code"] in _RESETS:
+            self._say(entry["text"])
+
+    def _say(self, why: str, final: bool = True) -> None:
+        if self._final or not self._understood():
+            return
+        self._final = final
+        own = [entry for entry in self._journal.last(LINES) if "host" not in entry and _whole(entry)]
+        reason = stamped("LAST-WORDS", "error", why, "", self._lan.name)
+        self._lan.send_last_words("reason", _datagram([reason]))
+        self._lan.send_last_words("lines", _datagram(own))
+
+    def _heard(self, node: str, packed: bytes) -> None:
+        try:
+            lines = [one for one in json.loads(zlib.decompressobj().decompress(packed, 1 << 17)) if _whole(one)]
+        except (zlib.error, ValueError, TypeError):
+            self._lan.dropped["garbage"] += 1
+            return
+        for entry in lines[:LINES]:
+            self._kept.put({**entry, "host": node})
+            if entry["code"] == "LAST-WORDS":
+                self._journal.put({**entry, "host": node})
+
+
+def _datagram(lines: List[Entry]) -> bytes:
+    """As many of the last lines as fit."""
+    short = [{**{key: one[key][:LONGEST_TEXT] for key in _FIELDS}, "at": one.get("at")} for one in lines]
+    packed = zlib.compress(json.dumps(short).encode())
+    return packed if len(packed) < ROOM else _datagram(lines[1:])
+
+
+def _whole(entry: Any) -> bool:
+    return isinstance(entry, dict) and all(isinstance(entry.get(key), str) for key in _FIELDS)

@@ -1,0 +1,54 @@
+"""Permits for start methods: the core's answer, once the disks are reserved and failfast holds a deadline."""
+import asyncio
+from typing import Dict
+
+from sundog.core.ledger import effects, events
+from sundog.daemon.coordinator import Coordinator
+from sundog.errors import NotPermitted
+
+_FAILFAST_BACK_WITHIN_S = 10.0          # it may be restarted while a group starts; a method waits longer than that
+_PERMIT_IS_FRESH_S = 1.0
+
+
+class Permits:
+    def __init__(self, daemon: Coordinator) -> None:
+        self._daemon = daemon
+        self.jumps = 0                  # of the clocks, in this run
+        self._asks = 0
+        self._waiting: Dict[int, "asyncio.Future[effects.AnswerPermit]"] = {}
+
+    def answered(self, effect: effects.AnswerPermit) -> None:
+        self._waiting[effect.ask].set_result(effect)
+
+    async def permit(self, group: str, resource: str) -> effects.Permit:
+        """Raises NotPermitted."""
+        daemon = self._daemon
+        answer = await self._ask_permit(group, resource)
+        if answer.permit is not None and not daemon.leaving and await daemon.reservations.ready(group):
+            answer = await self._ask_permit(group, resource)        # that took time
+        if answer.permit is None or daemon.leaving:
+            raise NotPermitted(f"group {group}: {answer.refusal or 'the coordinator is being stopped on this node'}",
+                               f"sundog explain {group} tells where it may run")
+        jumps, began = self.jumps, daemon.loop.time()
+        if not await daemon.deadline.confirmed(_FAILFAST_BACK_WITHIN_S) or daemon.deadline.at is None:
+            raise NotPermitted(f"group {group}: failfast does not hold a deadline for this node",
+                               "svcs -x svc:/system/sundog/failfast:default")
+        daemon.happen(events.Tick())
+        if jumps != self.jumps or daemon.loop.time() > began + _PERMIT_IS_FRESH_S:
+            return await self.permit(group, resource)
+        return answer.permit
+
+    async def _ask_permit(self, group: str, resource: str) -> effects.AnswerPermit:
+        """The core's answer; an answer from before a pause of this host is asked for again (rule 12)."""
+        while True:
+            jumps, self._asks = self.jumps, self._asks + 1
+            ask = self._asks
+            answered: "asyncio.Future[effects.AnswerPermit]" = self._daemon.loop.create_future()
+            self._waiting[ask] = answered
+            self._daemon.happen(events.PermitAsked(ask, group, resource))
+            # Not bounded here: the core gives every applicant an answer within the cluster's timeout.
+            answer = await answered
+            del self._waiting[ask]
+            self._daemon.happen(events.Tick())                          # looks at the clocks
+            if answer.permit is None or jumps == self.jumps:
+                return answer

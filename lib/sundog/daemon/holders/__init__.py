@@ -1,0 +1,1 @@
+"""The passive vote holders that this node uses."""

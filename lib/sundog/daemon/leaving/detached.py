@@ -1,0 +1,53 @@
+"""A coordinator ends while its suspended groups run on, and the next takes them back (core/lead/detaching.py)."""
+import asyncio
+from contextlib import suppress
+
+from sundog.core.lead import detaching
+from sundog.daemon.coordinator import Coordinator
+from sundog.errors import NotPermitted
+
+_FAILFAST_WITHIN_S = 1.0
+
+
+def runs_on(daemon: Coordinator) -> bool:
+    """May this coordinator end without stopping its groups? One that never had a lease leaves failfast as it was."""
+    node = daemon.node
+    return node.ledger.is_detached(daemon.name, daemon.boot.boot_id) and not daemon.execution.goes_down.is_set() \
+        and (node.detached or node.lease_until is None)
+
+
+async def detach(daemon: Coordinator) -> None:
+    """Ask for it where all groups here allow it, and wait for the ledger that says so."""
+    if daemon.leaving or daemon.execution.goes_down.is_set() \
+            or not detaching.may_detach(daemon.name, daemon.boot.boot_id, daemon.node.ledger):
+        return
+    await _ask(daemon, detaching.DETACH)
+    until = daemon.loop.time() + daemon.cluster.timing.timeout_s
+    while not daemon.node.detached and daemon.loop.time() < until:
+        await asyncio.sleep(daemon.cluster.timing.beat_s / 4)
+
+
+async def _ask(daemon: Coordinator, op: str) -> None:
+    with suppress(NotPermitted):        # the ledger tells what came of it, and it is asked again
+        await daemon.request(op, "", daemon.name, daemon.boot.boot_id, detaching.words(daemon.boot.incarnation))
+
+
+class Attaching:
+    """Tells the leader when failfast holds a deadline again for groups that an earlier run has left running."""
+
+    def __init__(self, daemon: Coordinator) -> None:
+        self._daemon, self._asking = daemon, False
+
+    def look(self) -> None:
+        daemon = self._daemon
+        ledger = daemon.node.ledger
+        if ledger.is_detached(daemon.name, daemon.boot.boot_id) and not self._asking \
+                and ledger.detached[daemon.name].incarnation < daemon.boot.incarnation:
+            self._asking = True
+            daemon.begin(self._attach())
+
+    async def _attach(self) -> None:
+        deadline = self._daemon.deadline
+        if deadline.at is not None and await deadline.confirmed(_FAILFAST_WITHIN_S):
+            await _ask(self._daemon, detaching.ATTACH)
+        self._asking = False

@@ -1,0 +1,170 @@
+"""Carries out the events of other clusters, once for each group, on the host that runs the group.
+
+The owner asks all members whether the event was begun before, records it on all of them, and only then acts. An action
+that a crash interrupts is reported and not repeated.
+"""
+import asyncio
+import time
+from collections import defaultdict
+from functools import partial
+from typing import Dict, Optional, Tuple
+
+from sundog.config.model import Reaction
+from sundog.core.ledger import effects, events
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
+from sundog.core.ledger.upkeep import parts, suspended
+from sundog.daemon.coordinator import Coordinator
+from sundog.daemon.groups.track import ACTIVE
+from sundog.daemon.linked.records import Record, Records
+from sundog.daemon.linked.wire import ACTS_WITHIN_S, DONE, FAILED, WAITING, Event, Result
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+from sundog.peers import Answer, Peers
+from sundog.solaris.run import Done, run
+
+BEGUN = "begun"
+
+
+class Inbox:
+    def __init__(self, daemon: Coordinator, peers: Peers, records: Records) -> None:
+        self._daemon, self._peers, self.records = daemon, peers, records
+        self._locks: Dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
+        self._restarts: "Dict[str, Tuple[str, asyncio.Future[str]]]" = {}       # by group: resource, what went wrong
+
+    async def take(self, event: Event) -> Result:
+        """On any host: pass it to the owner of each group."""
+        reaction = self._reaction(event.sender, event.name)
+        if reaction is None:
+            return Result(FAILED, f"cluster {event.to} has no {event.name} under cluster_links.{event.sender}.receive")
+        results = await asyncio.gather(*(self._pass_on(Record(event.sender, event.name, event.id, group, time.time()))
+                                         for group in reaction.groups))
+        state = next(state for state in (WAITING, FAILED, DONE) if any(one.state == state for one in results))
+        return Result(state, "; ".join(one.text for one in results if one.state == state)[:1000],
+                      all(one.repeated for one in results))
+
+    async def _pass_on(self, record: Record) -> Result:
+        node = self._responsible(record.group)
+        if node in (None, self._daemon.name):
+            return await self.carry_out(record)
+        try:
+            return Result(*(await self._peers.ask(str(node), _request("carry-out", record), ACTS_WITHIN_S + 30))
+                          ["result"])
+        except SundogError as error:
+            return Result(WAITING, error.what)
+
+    async def carry_out(self, record: Record) -> Result:
+        async with self._locks[record.group]:
+            try:
+                known = self.records.like(record) or await self._known_elsewhere(record)
+                if known is not None and known.state == BEGUN:
+                    return Result(FAILED, f"{known.text}, and interrupted; it is not repeated")
+                if known is not None:
+                    return Result(known.state, known.text, repeated=True)
+                reaction = self._ready(record)
+                begun = record._replace(state=BEGUN, text=f"begun for {record.group} on {self._daemon.name}")
+                await self.records.put(begun)
+            except SundogError as error:
+                return Result(WAITING, str(error))
+            await self._share(begun)
+            result = await self._act(record, reaction)
+            said = f"event {record.event} of cluster {record.link}: {result.text}"
+            if result.state == DONE:
+                self._daemon.tell("EVENT-DONE", "notice", said, record.group)
+            else:
+                self._daemon.tell("EVENT-FAILED", "error", said, record.group)
+            ended = record._replace(state=result.state, text=result.text)
+            await self.records.remember(ended)
+            await self._share(ended)
+            return result
+
+    def _reaction(self, link: str, event: str) -> Optional[Reaction]:
+        found = self._daemon.cluster.cluster_links.get(link)
+        return found.receive.get(event) if found else None
+
+    def _entry(self, group: str) -> GroupEntry:
+        return self._daemon.node.ledger.groups.get(group, GroupEntry())
+
+    def _responsible(self, group: str) -> Optional[str]:
+        """The leader answers for a group that is offline."""
+        entry = self._entry(group)
+        return self._daemon.node.leader if entry.state == OFFLINE else entry.owner
+
+    def _ready(self, record: Record) -> Reaction:
+        """Raises SundogError if this host may not act now."""
+        daemon, group = self._daemon, record.group
+        entry, track = self._entry(group), daemon.execution.tracks.get(group)
+        reaction = self._reaction(record.link, record.event)
+        if reaction is None or group not in reaction.groups:
+            raise SundogError(f"{daemon.name} has another configuration")
+        if daemon.leaving or not daemon.node.leader or self._responsible(group) != daemon.name:
+            raise SundogError(f"{daemon.name} cannot act for group {group} now")
+        if entry.state != OFFLINE and suspended(daemon.node.ledger.upkeep, group):
+            raise SundogError(f"group {group} is suspended")
+        if entry.state != OFFLINE and reaction.restart in parts(daemon.node.ledger.upkeep, group):
+            raise SundogError(f"{group}.{reaction.restart} is suspended")
+        if entry.state != OFFLINE and (entry.state != ONLINE or track is None or track.phase != ACTIVE):
+            raise SundogError(f"group {group} is starting or stopping")
+        return reaction
+
+    async def _known_elsewhere(self, record: Record) -> Optional[Record]:
+        """Raises SundogError unless every member answers: the silent one may have carried it out."""
+        answers = (await self._peers.ask_all(_request("find", record), self._peers.up())).values()
+        known = [Record(*answer["record"]) for answer in answers if answer.get("record")]
+        silent = [answer["error"] for answer in answers if not answer["ok"]]
+        if silent and not known:
+            raise SundogError(silent[0])
+        return min(known, key=lambda one: one.state == BEGUN, default=None)
+
+    async def _share(self, record: Record) -> None:
+        await self._peers.ask_all({**_request("keep", record), "state": record.state, "text": record.text},
+                                  self._peers.up())
+
+    async def _act(self, record: Record, reaction: Reaction) -> Result:
+        what = f"the restart of {record.group}.{reaction.restart}" if reaction.restart \
+            else f"the command for {record.group}"
+        try:
+            self._ready(record)                                 # Recording it has taken time.
+            if self._entry(record.group).state == OFFLINE:
+                return Result(DONE, f"group {record.group} is offline: nothing to do")
+            wrong = await (self._restart(record, reaction.restart) if reaction.restart
+                           else self._run(record, reaction.run))
+        except SundogError as error:
+            wrong = str(error)
+        return Result(FAILED, f"{what} failed on {self._daemon.name}: {wrong}") if wrong \
+            else Result(DONE, f"{what} is done on {self._daemon.name}")
+
+    async def _run(self, record: Record, command: str) -> str:
+        told = {"LINK": record.link, "EVENT": record.event, "EVENT_ID": record.id, "GROUP": record.group}
+        argv = ["/usr/bin/env", *(f"SUNDOG_{name}={value}" for name, value in told.items()), "/bin/sh", "-c", command]
+        done: Done = await in_thread(self._daemon.loop, partial(run, argv, timeout_s=ACTS_WITHIN_S, most=1 << 20))
+        if done.timed_out:
+            return f"it did not end within {ACTS_WITHIN_S:g} s"
+        return "" if done.ok else f"status {done.rc} {done.last_line or ''}".strip()[:300]
+
+    async def _restart(self, record: Record, resource: str) -> str:
+        """Beside the core, so that it counts as no failure. Each start method still needs the core's permit."""
+        ended: "asyncio.Future[str]" = self._daemon.loop.create_future()
+        self._restarts[record.group] = resource, ended
+        self._daemon.execution.restart(effects.Restart(record.group, self._entry(record.group).epoch, resource,
+                                                       f"event {record.event} of cluster {record.link}"))
+        await asyncio.wait([ended], timeout=ACTS_WITHIN_S)
+        return ended.result() if ended.done() else f"it did not end within {ACTS_WITHIN_S:g} s"
+
+    def follow(self, event: events.Event) -> None:
+        if not isinstance(event, (events.Restarted, events.Deactivated)) or event.group not in self._restarts:
+            return
+        resource, ended = self._restarts[event.group]
+        if isinstance(event, events.Deactivated):
+            ended.set_result("the group was stopped meanwhile")
+        elif event.resource != resource:
+            return
+        else:
+            ended.set_result("" if event.ok else event.reason or "it did not come up")
+            if not event.ok:            # The core knows nothing of this restart, and has to recover the group.
+                self._daemon.happen(events.GroupFailed(event.group, resource, ended.result()))
+        del self._restarts[event.group]
+
+
+def _request(step: str, record: Record) -> Answer:
+    return {"op": "event-step", "step": step, "link": record.link, "event": record.event, "id": record.id,
+            "group": record.group}

@@ -1,0 +1,35 @@
+"""The parts of this host's cluster links, put together; follows the daemon's events and its ledger."""
+import os
+import time
+
+from sundog.core.ledger import events
+from sundog.core.member.join import is_member
+from sundog.daemon.coordinator import Coordinator
+from sundog.daemon.linked.inbox import Inbox
+from sundog.daemon.linked.listener import Listener
+from sundog.daemon.linked.outbox import Outbox, triggered
+from sundog.daemon.linked.records import Records
+from sundog.peers import Peers
+
+
+class ClusterLinks:
+    def __init__(self, daemon: Coordinator, peers: Peers, var: str) -> None:
+        self._daemon, self._ledger = daemon, daemon.node.ledger
+        self.outbox = Outbox(daemon, Records(os.path.join(var, "events-sent")))
+        self.inbox = Inbox(daemon, peers, Records(os.path.join(var, "events-received")))
+        self._listener = Listener(daemon, self.inbox.take)
+
+    def follow(self, event: events.Event) -> None:
+        """Called after each step of the core."""
+        daemon, before = self._daemon, self._ledger
+        self._ledger = daemon.node.ledger
+        self.inbox.follow(event)
+        if isinstance(event, (events.Adopted, events.Configured)):
+            self._listener.follow()
+            self.outbox.resume()
+        if self._ledger is before or not daemon.cluster.cluster_links:
+            return
+        # A host that was out learns of old changes, which the others have sent.
+        if all(is_member(daemon.name, daemon.boot.boot_id, ledger) for ledger in (before, self._ledger)):
+            for record in triggered(daemon.cluster.cluster_links, before, self._ledger, time.time()):
+                daemon.begin(self.outbox.add(record, at_once=daemon.node.leader == daemon.name))

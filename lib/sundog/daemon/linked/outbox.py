@@ -1,0 +1,107 @@
+"""Sends events to other clusters, in order for each link, until they are answered.
+
+Every host keeps every event under the same id. One sends at once and the others later, so the loss of a host loses no
+event. The receiver recognises the repetitions.
+"""
+import asyncio
+import time
+from typing import Dict, Iterator, List, Mapping, Optional
+
+from sundog.config.model import ClusterLink
+from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
+from sundog.daemon.coordinator import Coordinator
+from sundog.daemon.linked import wire
+from sundog.daemon.linked.records import Record, Records
+from sundog.daemon.linked.wire import DONE, FAILED, WAITING, Result
+from sundog.errors import SundogError
+from sundog.link.key import load_key
+
+STANDBY_S, GIVEN_UP_S = 15.0, 86400.0
+PAUSES_S = (0.5, 1.0, 2.0, 5.0, 10.0)
+MOST_WAITING = 500
+
+
+def triggered(links: Mapping[str, ClusterLink], before: Ledger, after: Ledger, now: float) -> Iterator[Record]:
+    """The events of a change of the ledger. The boot id keeps ids apart when a cluster is made anew. Pure."""
+    for link in links.values():
+        for name, trigger in link.send.items():
+            old, new = (ledger.groups.get(trigger.group, GroupEntry()) for ledger in (before, after))
+            wanted = ONLINE if trigger.when == "online" else OFFLINE
+            if new.state == wanted and (old.state, old.epoch) != (new.state, new.epoch):
+                yield Record(link.name, name, f"{trigger.group}.{new.epoch}.{new.boot_id or old.boot_id}", "", now)
+
+
+class Outbox:
+    def __init__(self, daemon: Coordinator, records: Records) -> None:
+        self._daemon, self.records = daemon, records
+        self._wakes: Dict[str, asyncio.Event] = {}              # by link, while its events are being sent
+        self._standby: Dict[str, float] = {}                    # by record: another host sends it until then
+        self._answered: Dict[str, str] = {}                     # by link: the address to try first
+
+    async def add(self, record: Record, at_once: bool) -> None:
+        if self.records.like(record) is None:
+            if not at_once:
+                self._standby[record.key] = self._daemon.loop.time() + STANDBY_S
+            await self.records.remember(record)
+            self.resume()
+
+    def waiting(self, link: str) -> List[Record]:
+        return [one for one in self.records.all() if one.link == link and one.state == WAITING]
+
+    def resume(self) -> None:
+        for link in {one.link for one in self.records.all() if one.state == WAITING}:
+            if link not in self._wakes:
+                self._wakes[link] = asyncio.Event()
+                self._daemon.begin(self._send_all(link))
+            self._wakes[link].set()
+
+    async def _send_all(self, link: str) -> None:
+        failures, wake = 0, self._wakes[link]
+        while waiting := self.waiting(link):
+            wake.clear()
+            # An event that is due takes those before it along.
+            pause_s = min(self._standby.get(one.key, 0.0) for one in waiting) - self._daemon.loop.time()
+            if pause_s <= 0:
+                failures = 0 if await self._send(waiting[0]) else failures + 1
+                pause_s = PAUSES_S[min(failures, len(PAUSES_S)) - 1] if failures else 0
+            if pause_s > 0:
+                timer = self._daemon.loop.call_later(pause_s, wake.set)
+                await wake.wait()
+                timer.cancel()
+        del self._wakes[link]
+
+    async def _send(self, record: Record) -> bool:
+        """Is it over?"""
+        result = await self._result(record, self._daemon.cluster.cluster_links.get(record.link))
+        if result[:2] != (record.state, record.text):
+            await self.records.remember(record._replace(state=result.state, text=result.text))
+        said = f"event {record.event} for cluster {record.link}: {result.text}"
+        if result.state == WAITING:
+            if not record.text and record.key not in self._standby:
+                self._daemon.tell("EVENT-WAITS", "warning", said)
+            return False
+        self._standby.pop(record.key, None)
+        if not result.repeated and result.state == DONE:
+            self._daemon.tell("EVENT-SENT", "notice", said)
+        elif not result.repeated:
+            self._daemon.tell("EVENT-FAILED", "error", said)
+        return True
+
+    async def _result(self, record: Record, link: Optional[ClusterLink]) -> Result:
+        if link is None or not link.addresses:
+            return Result(FAILED, "the link was removed from the configuration")
+        if time.time() - record.time > GIVEN_UP_S:
+            return Result(FAILED, f"given up after a day: {record.text}")
+        event = wire.Event(self._daemon.cluster.name, link.name, record.event, record.id)
+        deferred, error = None, ""
+        for address in sorted(link.addresses, key=lambda one: one != self._answered.get(record.link)):
+            try:
+                result = await wire.send(address, link.port, load_key(link.key_file), event)
+            except SundogError as failure:
+                error = error or str(failure)
+                continue
+            if result.state != WAITING:
+                self._answered[link.name] = address
+                return result
+            deferred = deferred or result                       # That host may be cut off from its cluster.
+        return deferred or Result(WAITING, error)

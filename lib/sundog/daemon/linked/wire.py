@@ -1,0 +1,97 @@
+"""One event over TCP, signed with the link's key and not encrypted.
+
+The receiver sends a fresh nonce. The sender answers with its event, the receiver with the result: each a line of an
+HMAC-SHA256 and JSON. A signature covers the line before it, so nothing can be replayed, and no clocks are compared.
+"""
+import asyncio
+import hmac
+import json
+import os
+import re
+from typing import Any, Dict, Mapping, NamedTuple, Tuple
+
+from sundog.errors import SundogError
+from sundog.link.key import accepted
+
+#: What became of an event. After WAITING it is sent again.
+DONE, FAILED, WAITING = "done", "failed", "waiting"
+ACTS_WITHIN_S = 300.0
+LONGEST_LINE = 16384
+ID = re.compile(r"[A-Za-z0-9_.:-]{1,160}")
+_GREETING = b"sundog-link 1 "
+_CONNECTS_WITHIN_S = 3.0
+
+
+class Result(NamedTuple):
+    state: str
+    text: str
+    repeated: bool = False              # it had been carried out before
+
+
+class Event(NamedTuple):
+    sender: str
+    to: str
+    name: str
+    id: str
+
+
+def greeting() -> bytes:
+    return _GREETING + os.urandom(16).hex().encode() + b"\n"
+
+
+def signed(key: bytes, before: bytes, body: Mapping[str, Any]) -> bytes:
+    text = json.dumps(body).encode() + b"\n"
+    return _signature(key, before, text) + b" " + text
+
+
+def is_signed(key: bytes, before: bytes, line: bytes) -> bool:
+    signature, _, text = line.partition(b" ")
+    return any(hmac.compare_digest(_signature(one, before, text), signature) for one in accepted(key))
+
+
+def _signature(key: bytes, before: bytes, text: bytes) -> bytes:
+    return hmac.digest(key, before + text, "sha256").hex().encode()
+
+
+def event_of(line: bytes) -> Event:
+    """What the line claims. Raises ValueError."""
+    body = _body(line)
+    if not all(isinstance(body.get(key), str) and ID.fullmatch(body[key]) for key in Event._fields):
+        raise ValueError("it is no event")
+    return Event(*(body[key] for key in Event._fields))
+
+
+def _body(line: bytes) -> Dict[str, Any]:
+    try:
+        return dict(json.loads(line.partition(b" ")[2]))
+    except (TypeError, RecursionError):
+        raise ValueError("it is no JSON object") from None
+
+
+async def send(address: str, port: int, key: bytes, event: Event) -> Result:
+    """Raises SundogError where no signed result came."""
+    try:
+        reader, writer = await asyncio.wait_for(asyncio.open_connection(address, port, limit=LONGEST_LINE),
+                                                _CONNECTS_WITHIN_S)
+        try:
+            line, answer = await _exchange(reader, writer, key, event)
+        finally:
+            writer.close()
+        if not is_signed(key, line, answer):
+            raise ValueError(f"no signed answer; is it cluster {event.to}, with a link {event.sender} of the same key?")
+        body = _body(answer)
+    except (OSError, ValueError, asyncio.TimeoutError) as error:
+        why = os.strerror(error.errno) if isinstance(error, OSError) and error.errno else str(error) or "no answer"
+        raise SundogError(f"{address} port {port}: {why}") from None
+    text = "".join(letter if letter.isprintable() else " " for letter in str(body.get("text"))[:1000])
+    return Result(body["state"] if body.get("state") in (DONE, FAILED) else WAITING, text, bool(body.get("repeated")))
+
+
+async def _exchange(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes,
+                    event: Event) -> Tuple[bytes, bytes]:
+    greeted = await asyncio.wait_for(reader.readline(), _CONNECTS_WITHIN_S)
+    if not greeted.startswith(_GREETING):
+        raise ValueError("what listens there is no cluster link")
+    line = signed(key, greeted, {**event._asdict(), "nonce": os.urandom(16).hex()})
+    writer.write(line)
+    return line, await asyncio.wait_for(reader.readline(), ACTS_WITHIN_S + 60)

@@ -1,0 +1,41 @@
+"""Runs monitord/query.py for the coordinator, and gathers the same answer from other hosts."""
+import asyncio
+from typing import Any, Awaitable, Callable, Dict, Mapping, Sequence
+
+from sundog.config.model import Monitor
+from sundog.daemon.answers.child import Children
+from sundog.daemon.monitors.verdicts import Plain, spec
+from sundog.errors import SundogError
+
+#: A process has this long beyond a monitor's own time.
+SPARE_S = 30.0
+
+AskAll = Callable[..., Awaitable[Mapping[str, Plain]]]
+
+
+class Queries:
+    """`ask_all` is that of sundog.peers."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, node: str, ask_all: AskAll) -> None:
+        self._loop, self._node, self._ask_all = loop, node, ask_all
+        # Each kind has its own queue: readers of history must not hold up a comparison that decides a move.
+        self._children: Dict[str, Children] = {}
+
+    async def run(self, kind: str, within_s: float = 0.0, **words: Any) -> Plain:
+        """`kind` is a function of monitord/query.py. Raises SundogError."""
+        children = self._children.setdefault(kind, Children(self._loop))
+        return await children.call(f"sundog.monitord.query:{kind}", within_s + SPARE_S, **words)
+
+    async def test(self, monitor: Monitor) -> Plain:
+        return await self.run("tried", monitor.watch.within_s, spec=spec(monitor))
+
+    async def try_on(self, group: str, monitor: Monitor, nodes: Sequence[str]) -> Mapping[str, Plain]:
+        """As compare.Try: on this host alone, or on standbys."""
+        if self._node in nodes:
+            try:
+                return {self._node: await self.test(monitor)}
+            except SundogError:
+                return {}
+        request = {"op": "monitor-test", "group": group, "monitor": monitor.name, "standby": True}
+        answers = await self._ask_all(request, nodes=nodes, within_s=monitor.watch.within_s + SPARE_S)
+        return {node: one for node, one in answers.items() if one.get("ok")}

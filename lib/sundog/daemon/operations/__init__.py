@@ -1,0 +1,94 @@
+"""Handlers of the control socket's operations (control/operations.py).
+
+A file here exports HANDLERS: operation -> `async def handler(call, **words)`. A handler refuses by raising SundogError.
+"""
+import asyncio
+import json
+import os
+from importlib import import_module
+from typing import Any, Awaitable, Callable, ContextManager, Coroutine, Dict, Optional, Protocol
+
+from sundog.control.rights import Rights, visible
+from sundog.daemon.callers import Caller, Callers
+from sundog.daemon.journal import Journal
+from sundog.daemon.loop import Daemon
+
+LONGEST_NOTE = 1000
+
+Answer = Dict[str, Any]
+Handler = Callable[..., Awaitable[Optional[Answer]]]
+
+
+class Server(Protocol):
+    """What handlers use of daemon/control.py."""
+    loop: asyncio.AbstractEventLoop
+    path: str
+    desk: Any
+    journal: Journal
+    callers: Callers
+    applied_again: str
+
+    def following(self, call: "Call") -> ContextManager[None]: ...
+
+    def watching(self, call: "Call") -> ContextManager[asyncio.Event]: ...
+
+    def looking(self) -> ContextManager[None]: ...
+
+    async def admit(self, call: "Call") -> None: ...
+
+    async def pace(self, call: "Call") -> None: ...
+
+
+class Call:
+    """One client's connection, as a handler sees it."""
+
+    def __init__(self, control: Server, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, uid: int) -> None:
+        self.control, self.reader, self.writer, self.uid = control, reader, writer, uid
+        self.daemon: Daemon = control.desk
+        self.caller = Caller(str(uid), Rights())
+        self.request: Any = None        # the present one, as it came; `name` and `words` are as they were understood
+        self.name = ""
+        self.words: Dict[str, Any] = {}
+
+    def asked(self, by: str, what: str, group: str = "") -> None:
+        """Write into the journal who asks for what."""
+        self.daemon.tell("ASKED", "notice", f"{one_line(by) or 'a program'} asks: {one_line(what)}", one_line(group))
+
+    async def say(self, answer: Answer) -> None:
+        """Send a line, as far as the caller may see it."""
+        seen = visible(self.caller.rights, self.name, answer)
+        if seen is not None:
+            self.writer.write(json.dumps(seen, separators=(",", ":")).encode() + b"\n")
+            await self.writer.drain()
+
+    async def unless_gone(self, work: Coroutine[Any, Any, Any]) -> Any:
+        """What `work` gives; raises ConnectionResetError when the client hangs up before."""
+        task, gone = asyncio.ensure_future(work), asyncio.ensure_future(self.reader.read(1))
+        try:
+            await asyncio.wait({task, gone}, return_when=asyncio.FIRST_COMPLETED)
+            if not task.done():
+                raise ConnectionResetError
+        finally:
+            task.cancel()
+            gone.add_done_callback(lambda read: read.cancelled() or read.exception())   # unfetched, it ends the daemon
+            gone.cancel()
+        # Nothing else may read before this has ended.
+        await asyncio.wait({gone})
+        answer = task.result()
+        # The caller may have lost the right meanwhile.
+        await self.control.admit(self)
+        return answer
+
+
+def handlers() -> Dict[str, Handler]:
+    """Those of all files in this folder."""
+    found: Dict[str, Handler] = {}
+    for file in sorted(os.listdir(os.path.dirname(__file__))):
+        if file.endswith(".py") and file[0].isalpha():
+            found.update(getattr(import_module(f"{__name__}.{file[:-3]}"), "HANDLERS", {}))
+    return found
+
+
+def one_line(text: str) -> str:
+    """As it may stand in the journal: one line of bounded length."""
+    return " ".join("".join(c if c.isprintable() else " " for c in text[:8 * LONGEST_NOTE]).split())[:LONGEST_NOTE]

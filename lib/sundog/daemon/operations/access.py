@@ -1,0 +1,61 @@
+"""Operations that tell and change users' rights."""
+import pwd
+from typing import List
+
+from sundog.control.operations import MANAGE, BadRequest
+from sundog.control.rights import AUTHORISATIONS
+from sundog.daemon.operations import Answer, Call
+from sundog.daemon.tasks import in_thread
+from sundog.errors import SundogError
+from sundog.solaris import rbac
+from sundog.solaris.run import run
+
+_PEERS_WITHIN_S = 20.0
+
+
+async def rights(call: Call) -> Answer:
+    return {"ok": True, "user": call.caller.user, "rights": call.caller.rights.plain()}
+
+
+async def allow(call: Call, user: str, groups: List[str], rights: List[str], remove: bool, here: bool,
+                by: str) -> Answer:
+    daemon = call.daemon
+    if not rbac.is_user_name(user):
+        raise BadRequest(f"{user[:80]!r} is no user's name")
+    if set(rights) - set(AUTHORISATIONS):
+        raise BadRequest(f"rights are {', '.join(AUTHORISATIONS)}")
+    unknown = [name for name in groups if name not in daemon.settlement.cluster.groups]
+    if unknown and not remove:
+        raise BadRequest(f"there is no group {unknown[0][:80]}", "sundog status lists the groups")
+    names = [*(AUTHORISATIONS[one] for one in rights), *(f"{AUTHORISATIONS[MANAGE]}/{one}" for one in groups)]
+    if names:
+        call.asked(by, f"{'take from' if remove else 'give'} {user} {', '.join(names)}")
+    hosts = {daemon.name: await _here(call, user, names, remove)}
+    if not here:
+        request = {"op": "allow", "user": user, "groups": list(groups), "rights": list(rights), "remove": remove,
+                   "here": True, "by": by}
+        for node, answer in (await daemon.peers.ask_all(request, within_s=_PEERS_WITHIN_S)).items():
+            hosts[node] = answer["hosts"][node] if answer["ok"] else {"rights": None, "error": answer["error"]}
+    return {"ok": True, "user": user, "hosts": dict(sorted(hosts.items()))}
+
+
+async def _here(call: Call, user: str, names: List[str], remove: bool) -> Answer:
+    def change() -> None:
+        try:
+            pwd.getpwnam(user)
+        except KeyError:
+            raise SundogError(f"there is no user {user}", f"useradd {user}") from None
+        if names:
+            rbac.assign(run, user, names, remove)
+
+    callers = call.control.callers
+    try:
+        async with callers.changing:
+            await in_thread(call.control.loop, change)
+        callers.forget()
+        return {"rights": (await callers.identify(0, {"as_user": user})).rights.plain(), "error": ""}
+    except SundogError as error:
+        return {"rights": None, "error": str(error)}
+
+
+HANDLERS = {"rights": rights, "allow": allow}

@@ -1,0 +1,47 @@
+"""Operations by which an operator changes the cluster."""
+import time
+
+from sundog.control.operations import BadRequest
+from sundog.core.lead import upkeep
+from sundog.core.ledger.upkeep import Upkeep
+from sundog.daemon.operations import Answer, Call, one_line
+
+
+async def note(call: Call, text: str, severity: str, group: str, by: str) -> Answer:
+    if not text.strip():
+        raise BadRequest("there is no text to write")
+    said = f"{one_line(by) or 'a program'}: {one_line(text)}"
+    call.daemon.tell("NOTE", severity, said, one_line(group))
+    return {"ok": True, "text": said}
+
+
+async def request(call: Call, request: str, group: str, node: str, by: str) -> Answer:
+    call.asked(by, f"{request} {group} {node}", group)
+    return await call.daemon.request(request, group, node)
+
+
+async def maintain(call: Call, request: str, group: str, node: str, reason: str, by: str, for_s: int,
+                   fail_over: bool) -> Answer:
+    call.asked(by, f"{request} {f'node {node}' if node else group}", group)
+    now = int(time.time())
+    entry = Upkeep(one_line(reason), one_line(by) or "a program", now, now + for_s if for_s else 0, fail_over)
+    return await call.daemon.request(request, group, node, "", upkeep.words(entry))
+
+
+async def fence(call: Call, request: str, node: str, by: str) -> Answer:
+    call.asked(by, f"{request} {node}")
+    return await call.daemon.fence(request, node)
+
+
+async def fence_test(call: Call, node: str, by: str) -> Answer:
+    call.asked(by, f"fence-test {node}")
+    return await call.daemon.fence_test(node)
+
+
+HANDLERS = {
+    "note": note,
+    "request": request,
+    "maintain": maintain,
+    "fence": fence,
+    "fence-test": fence_test,
+}

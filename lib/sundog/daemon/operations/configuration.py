@@ -1,0 +1,125 @@
+"""Operations on the cluster's configuration: export, diff, apply, rollback."""
+from functools import partial
+from typing import Dict, List, Optional
+
+from sundog.config.diff import Diff, diff
+from sundog.config.model import Cluster
+from sundog.core.lead.requests import ties
+from sundog.core.ledger.upkeep import suspended
+from sundog.daemon.changes import checks, impact, past
+from sundog.daemon.changes.additions import unstarted
+from sundog.daemon.changes.restart import Restart
+from sundog.daemon.loop import Daemon
+from sundog.daemon.operations import Answer, Call
+from sundog.daemon.tasks import in_thread
+from sundog.errors import ConfigProblem, SundogError
+
+
+async def export(call: Call, version: int, here: bool) -> Answer:
+    return {"ok": True, **await past.configuration(call.daemon, version, here)}
+
+
+async def versions(call: Call) -> Answer:
+    daemon, newest = call.daemon, call.daemon.node.ledger.config_version
+    await daemon.settlement.remember()
+    return {"ok": True, "version": newest, "here": daemon.settlement.version,
+            "versions": await in_thread(daemon.loop, partial(daemon.settlement.history.versions, newest))}
+
+
+async def check_here(call: Call, source: str, files: Dict[str, str]) -> Answer:
+    return {"ok": True, "check": await checks.on_this_host(call.daemon, source, files)}
+
+
+async def foretell(call: Call, source: str, files: Dict[str, str], version: int, base_version: Optional[int],
+                   check: bool) -> Answer:
+    daemon, settlement = call.daemon, call.daemon.settlement
+    if version:
+        kept = await past.configuration(daemon, version)
+        source, files = kept["source"], kept["files"]
+    if base_version is None:
+        base_version = daemon.node.ledger.config_version
+    new = await settlement.read(source, files)
+    if settlement.version is None and daemon.node.ledger.config_digest and new.digest != settlement.cluster.digest:
+        await settlement.agreed(daemon.node.ledger.config_digest)
+    old, ledger, refusal = settlement.cluster, daemon.node.ledger, ""
+    change, same = diff(old, new), new.digest == ledger.config_digest
+    extended = settlement.extensible(change, new)
+    try:
+        _to_stop(daemon, new, change, base_version)
+    except SundogError as error:
+        refusal = str(error)
+    hosts = await checks.on_every_host(daemon, new) if check and not same and not refusal else {}
+    times = await past.times(daemon, old.groups)
+    groups = await in_thread(daemon.loop, partial(impact.impacts, old, new, change, ledger, extended, times))
+    return {"ok": True, "diff": {
+        "version": ledger.config_version, "same": same, "text": str(change),
+        "lines": await in_thread(daemon.loop, partial(impact.lines, old, new)),
+        "groups": [one._asdict() for one in groups], "settings": change.live + change.fixed,
+        "nodes_added": change.coming, "nodes_removed": change.going,
+        "interrupts": any(one.action in impact.INTERRUPTING for one in groups),
+        "refusal": refusal or checks.refusal(hosts) or None, "hosts": hosts}}
+
+
+async def apply(call: Call, source: str, files: Dict[str, str], base_version: Optional[int], stop: bool, check: bool,
+                by: str, what: str = "apply a configuration") -> Answer:
+    if source != call.control.applied_again:
+        call.asked(by, what)
+    call.control.applied_again = ""
+    answer = await _apply(call.daemon, source, files, base_version, stop, check)
+    call.control.applied_again = source if answer.get("leaving") else ""
+    return answer
+
+
+async def rollback(call: Call, version: int, base_version: Optional[int], stop: bool, check: bool, by: str) -> Answer:
+    base = call.daemon.node.ledger.config_version if base_version is None else base_version
+    if not version and base < 2:
+        raise SundogError("there is no earlier configuration: the first one is in force")
+    kept = await past.configuration(call.daemon, version or base - 1)
+    answer = await apply(call, kept["source"], kept["files"], base, stop, check, by,
+                         f"roll back to configuration {kept['version']}")
+    return {**answer, "restored": kept["version"]}
+
+
+async def _apply(daemon: Daemon, source: str, files: Dict[str, str], base: Optional[int], stop: bool,
+                 check: bool) -> Answer:
+    settlement = daemon.settlement
+    if base is None and daemon.node.ledger.config_version:
+        base = daemon.node.ledger.config_version
+    new = await settlement.read(source, files)
+    refusal = checks.refusal(await checks.on_every_host(daemon, new)) if check else ""
+    if refusal:
+        raise ConfigProblem(f"nothing was applied: {refusal}")
+    old = settlement.cluster
+    change = diff(old, new)
+    added = {name: impact.altered(old, new, new.groups[name]) for name in settlement.extensible(change, new)}
+    # Nodes that leave give up their groups first, by a configuration that stops nothing else.
+    leaves = any(ties(node, daemon.node.ledger) for node in change.going)
+    restart = Restart(daemon, _to_stop(daemon, new, change, base) if stop and not leaves else ())
+    try:
+        await restart.stop()
+        answer = await settlement.apply(source, files, base, stops_later=stop and leaves)
+    except SundogError as error:
+        failed = await restart.start()
+        error.what += "".join(f"; group {name} is not back: {why}" for name, why in failed.items())
+        raise
+    if answer.get("leaving"):
+        return answer
+    await restart.applied(answer["version"], change.changed)
+    return {**answer, "failed": {**await restart.start(change.removed), **await unstarted(daemon, added)}}
+
+
+def _to_stop(daemon: Daemon, new: Cluster, change: Diff, base: Optional[int]) -> List[str]:
+    """Raises SundogError where the change would be refused anyway, so that nothing stops for it."""
+    settlement, ledger = daemon.settlement, daemon.node.ledger
+    settlement.must_be_based_on(base, new)
+    settlement.must_be_possible(change, new)
+    groups = impact.must_stop(change, ledger, settlement.extensible(change, new))
+    for name in groups:
+        if suspended(ledger.upkeep, name) is not None:
+            raise ConfigProblem(f"group {name} is suspended, and the change would stop it",
+                                f"resume it, or first run 'sundog group offline {name}'")
+    return groups + impact.dependents(settlement.cluster, ledger, groups)
+
+
+HANDLERS = {"export": export, "versions": versions, "check": check_here, "diff": foretell, "apply": apply,
+            "rollback": rollback}

@@ -1,0 +1,52 @@
+"""Operations on the events of cluster links (daemon/linked)."""
+import os
+import time
+
+from sundog.config.fields import Name
+from sundog.control.operations import BadRequest
+from sundog.daemon.linked.outbox import MOST_WAITING
+from sundog.daemon.linked.records import Record
+from sundog.daemon.linked.wire import ID
+from sundog.daemon.operations import Answer, Call
+
+
+async def events(call: Call, lines: int, id: str) -> Answer:
+    links = call.daemon.cluster_links
+    rows = [{"direction": direction, **record._asdict()}
+            for direction, records in (("to", links.outbox.records), ("from", links.inbox.records))
+            for record in records.all() if id in ("", record.id)]
+    return {"ok": True, "events": sorted(rows, key=lambda row: row["time"])[-max(lines, 1):]}
+
+
+async def event_send(call: Call, link: str, event: str, id: str, by: str) -> Answer:
+    daemon, outbox = call.daemon, call.daemon.cluster_links.outbox
+    known = [name for name, one in daemon.cluster.cluster_links.items() if one.addresses]
+    if link not in known:
+        raise BadRequest(f"there is no cluster link {link[:40]!r} with addresses",
+                         f"there are: {', '.join(known)}" if known else "add one under cluster_links")
+    if Name.objection(event):
+        raise BadRequest(f"{event[:40]!r} is no name of an event: {Name.objection(event)}")
+    if id and not ID.fullmatch(id):
+        raise BadRequest("an id has at most 160 letters, digits and signs of _.:-")
+    if len(outbox.waiting(link)) >= MOST_WAITING:
+        raise BadRequest(f"{MOST_WAITING} events wait for cluster {link} already", "sundog event list says why")
+    call.asked(by, f"send event {event} to cluster {link}")
+    record = Record(link, event, id or os.urandom(8).hex(), "", time.time())
+    await outbox.add(record, at_once=True)
+    await daemon.peers.ask_all({"op": "event-step", "step": "stand-by", "link": link, "event": event, "id": record.id},
+                               daemon.peers.up())
+    return {"ok": True, "id": record.id}
+
+
+async def event_step(call: Call, step: str, link: str, event: str, id: str, group: str, state: str,
+                     text: str) -> Answer:
+    links, record = call.daemon.cluster_links, Record(link, event, id, group, time.time(), state, text)
+    if step == "find":
+        return {"ok": True, "record": links.inbox.records.like(record)}
+    if step == "carry-out":
+        return {"ok": True, "result": await links.inbox.carry_out(record)}
+    await (links.inbox.records.remember(record) if step == "keep" else links.outbox.add(record, at_once=False))
+    return {"ok": True}
+
+
+HANDLERS = {"events": events, "event-send": event_send, "event-step": event_step}

@@ -1,0 +1,110 @@
+"""Operations that look back: the log of all hosts, incidents, and the moves of a group."""
+import asyncio
+import os
+from dataclasses import asdict, replace
+from datetime import datetime
+from typing import Dict, List
+
+from sundog.control.operations import BadRequest
+from sundog.daemon.operations import Answer, Call
+from sundog.errors import SundogError
+from sundog.incident import entries
+from sundog.incident.entries import MOST_LINES, Choice
+
+#: Entries of all hosts together that the coordinator merges for one answer.
+MOST_MERGED = 30000
+MOST_NAMES = 500
+#: A host that is not in the cluster is most likely off.
+_MEMBER_S, _ABSENT_S = 8.0, 1.0
+_ASKED_OF_OUTAGES = 3
+_QUERIES = "sundog.incident.queries"
+
+
+async def journal(call: Call, lines: int, group: str, groups: str, nodes: str, codes: str, hosts: str, severity: str,
+                  since: str, until: str, text: str, after: Dict[str, str], advice: bool, here: bool) -> Answer:
+    _bounded("lines", lines, 0, MOST_LINES)
+    severity = "" if severity == entries.SEVERITIES[0] else severity
+    now = datetime.now().astimezone()
+    choice = Choice((group,) if group else _names(groups), _names(nodes), _names(codes.upper()), severity,
+                    since and entries.instant(since, now), until and entries.instant(until, now), text[:200],
+                    _names(hosts))
+    answer = await _gathered(call, lines, choice, after, here)
+    if advice:
+        answer["entries"] = [entries.advised(entry) for entry in answer["entries"]]
+    return answer
+
+
+async def incidents(call: Call, lines: int, id: str, group: str) -> Answer:
+    _bounded("lines", lines, 1, 1000)
+    return {"ok": True, **await call.daemon.children.call(f"{_QUERIES}:incidents", folder=_folder(call), lines=lines,
+                                                          wanted=id, group=group)}
+
+
+async def outages(call: Call, here: bool) -> Answer:
+    """A host that has missed an outage takes the highest figures that a few others have."""
+    own = await call.daemon.children.call("sundog.incident.outages:outages", folder=_folder(call))
+    sums, peers = own["outages"], call.daemon.peers
+    asked = list(peers.up())[:_ASKED_OF_OUTAGES] if own["gaps"] and not here else []
+    for answer in (await peers.ask_all({"op": "outages", "here": True}, asked, _MEMBER_S / 2)).values():
+        for window, groups in answer.get("outages", {}).items():
+            for group, theirs in groups.items():
+                mine = sums.setdefault(window, {}).setdefault(group, {})
+                mine.update({key: max(figure, mine.get(key, 0)) for key, figure in theirs.items()})
+    return {"ok": True, "outages": sums}
+
+
+async def timeline(call: Call, group: str, moves: int) -> Answer:
+    _bounded("moves", moves, 1, 1000)
+    told = await _gathered(call, 4 * moves, Choice((group,), codes=("GROUP-ONLINE", "GROUP-STOPPED")), {}, False)
+    found = await call.daemon.children.call(f"{_QUERIES}:timeline", folder=_folder(call), group=group, count=moves,
+                                            foreign=told["entries"])
+    return {"ok": True, "group": group, **found, "missing": told["missing"]}
+
+
+async def _gathered(call: Call, lines: int, choice: Choice, after: Dict[str, str], here: bool) -> Answer:
+    peers = call.daemon.peers
+    others, up = ([], []) if here else (peers.others(), peers.up())
+    each = min(lines, MOST_MERGED // (len(others) + 1))
+    request = {**choice.request(each), "after": after, "here": True}
+    own, members, absent = await asyncio.gather(
+        _own(call, each, choice, after), peers.ask_all(request, up, _MEMBER_S),
+        peers.ask_all(request, [node for node in others if node not in up], _ABSENT_S))
+    return own if here else entries.of_cluster({peers.name: own, **members, **absent}, lines, each)
+
+
+async def _own(call: Call, lines: int, choice: Choice, after: Dict[str, str]) -> Answer:
+    """This host's entries, and the last words of others. The files are read only if memory does not reach back."""
+    daemon, found = call.daemon, []
+    if not choice.hosts or daemon.name in choice.hosts:
+        own = replace(choice, hosts=(), since=max(choice.since, after.get(daemon.name, "")))
+        recent = daemon.journal.last(entries.RECENT)
+        found = own.last(recent, lines)
+        older = len(recent) == entries.RECENT and str(recent[0].get("time")) >= own.since
+        # A follower asks every second, so memory has all that is new to it.
+        if len(found) < lines and older and not after:
+            try:
+                found = (await daemon.children.call(f"{_QUERIES}:journal", path=daemon.journal.path, lines=lines,
+                                                    choice=asdict(own)))["entries"]
+            except SundogError as error:
+                return {"ok": False, "error": error.what, "remedy": error.remedy}
+    kept = [entry for entry in daemon.last_words.kept() if entry["time"] >= after.get(entry["host"], "")]
+    both = entries.merged([choice.last(kept, lines), [{"host": daemon.name, **entry} for entry in found]])
+    return {"ok": True, "entries": choice.last(both, lines), "missing": {}}
+
+
+def _names(text: str) -> List[str]:
+    if text.count(",") >= MOST_NAMES:
+        raise BadRequest(f"a filter has more than {MOST_NAMES} names")
+    return [name.strip() for name in text.split(",") if name.strip()]
+
+
+def _bounded(word: str, number: int, least: int, most: int) -> None:
+    if not least <= number <= most:
+        raise BadRequest(f"{word} is from {least} to {most}")
+
+
+def _folder(call: Call) -> str:
+    return os.path.dirname(call.daemon.journal.path)
+
+
+HANDLERS = {"journal": journal, "incidents": incidents, "outages": outages, "timeline": timeline}

@@ -1,0 +1,89 @@
+"""Operations that show the cluster and change nothing."""
+import json
+from contextlib import nullcontext
+from typing import Any, Dict, Optional
+
+from sundog.daemon.backlog import Backlog
+from sundog.daemon.operations import Answer, Call
+
+
+async def status(call: Call) -> Answer:
+    return {"ok": True, "status": call.daemon.status()}
+
+
+async def explain(call: Call, group: str) -> Answer:
+    return {"ok": True, "explain": await call.daemon.explain(group)}
+
+
+async def quorum(call: Call) -> Answer:
+    return {"ok": True, "quorum": await call.daemon.quorum()}
+
+
+async def links(call: Call) -> Answer:
+    return {"ok": True, "links": await call.daemon.links()}
+
+
+async def standbys(call: Call) -> Answer:
+    return {"ok": True, "alone": await call.daemon.standbys()}
+
+
+async def watch(call: Call) -> None:
+    """A status line now and at every change that is more than the passing of time."""
+    last: Optional[str] = None
+    with call.control.watching(call) as changed:
+        while True:
+            with call.control.looking():
+                now = call.daemon.status()
+                essence = _essence(now)
+            if essence != last:
+                last = essence
+                await call.say({"ok": True, "status": now})
+            await call.unless_gone(changed.wait())
+            await call.control.pace(call)
+            changed.clear()
+
+
+async def log(call: Call, lines: int, follow: bool) -> Answer:
+    last, entries = call.control.journal.last(lines), Backlog()
+    with call.control.following(call) if follow else nullcontext():
+        unfollow = call.control.journal.follow(entries.add) if follow else None
+        try:
+            for entry in last:
+                await call.say({"entry": entry})
+            while follow:
+                await call.say({"entry": await call.unless_gone(entries.next())})
+        finally:
+            if unfollow is not None:
+                unfollow()
+    return {"ok": True}
+
+
+def _essence(status: Answer) -> str:
+    """The status without what changes by the mere passing of time."""
+    kept = {key: value for key, value in status.items() if key not in ("lease_s", "counters")}
+    kept["nodes"], kept["groups"] = _without("since_s", status["nodes"]), _ageless(status["groups"])
+    kept["monitors"] = _ageless(status.get("monitors"))
+    kept["arbiter"] = {**status["arbiter"], "targets": _without("answered_s", status["arbiter"].get("targets", {}))}
+    return json.dumps(kept, sort_keys=True)
+
+
+def _ageless(told: Any) -> Any:
+    """All of it but the ages, however deep they stand."""
+    if not isinstance(told, dict):
+        return told
+    return {key: _ageless(value) for key, value in told.items() if key not in ("since_s", "for_s")}
+
+
+def _without(age: str, rows: Dict[str, Answer]) -> Dict[str, Answer]:
+    return {name: {key: value for key, value in row.items() if key != age} for name, row in rows.items()}
+
+
+HANDLERS = {
+    "status": status,
+    "explain": explain,
+    "quorum": quorum,
+    "links": links,
+    "standbys": standbys,
+    "watch": watch,
+    "log": log,
+}

@@ -1,0 +1,49 @@
+"""Operations of SMF methods and of the monitor."""
+import asyncio
+from typing import Dict
+
+from sundog.daemon.monitors.verdicts import Found
+from sundog.daemon.operations import Answer, Call
+
+
+async def permit(call: Call, group: str, resource: str) -> Answer:
+    return await call.daemon.permit(group, resource)
+
+
+async def outcome(call: Call, fmri: str, group: str, method: str, ok: bool, error: str, remedy: str,
+                  refused: bool, known: Dict[str, str]) -> Answer:
+    if known:
+        call.daemon.identified(group, known)
+    again = call.daemon.outcome(fmri, group, method, ok, f"{error}; {remedy}" if error and remedy else error, refused)
+    return {"ok": True, **({"again": False} if again is False else {})}
+
+
+async def watched(call: Call) -> None:
+    """What the monitor is to look at, now and at every change."""
+    changed = asyncio.Event()
+    with call.daemon.watched.by(changed):
+        while True:
+            changed.clear()
+            await call.say({"ok": True, "watched": call.daemon.watched.wanted()})
+            await call.unless_gone(changed.wait())
+
+
+async def found(call: Call, group: str, epoch: int, resource: str, state: str, said: str, cure: str,
+                warning: str, known: Dict[str, str]) -> Answer:
+    call.daemon.watched.found(group, epoch, resource, Found(state, said, cure, warning, known))
+    return {"ok": True}
+
+
+async def network(call: Call) -> Answer:
+    """The monitor has heard of an address that has gone, or of a link that has changed."""
+    call.daemon.network_changed()
+    return {"ok": True}
+
+
+HANDLERS = {
+    "permit": permit,
+    "outcome": outcome,
+    "watched": watched,
+    "found": found,
+    "network": network,
+}

@@ -1,0 +1,185 @@
+"""Operations on monitors: their verdicts, their stored answers, a test, and freezing. A host's own have no group."""
+import asyncio
+import math
+import os
+import time
+from dataclasses import replace
+from typing import Any, Awaitable, Dict, Iterable, Sequence, Tuple
+
+from sundog.config.fields import quoted
+from sundog.config.model import Monitor
+from sundog.config.sections.monitors import MOST_TRIES
+from sundog.config.sections.recovery import Within
+from sundog.control.operations import BadRequest
+from sundog.core.lead.upkeep import SUSPEND, words
+from sundog.core.ledger import upkeep
+from sundog.daemon.monitors.queries import SPARE_S
+from sundog.daemon.monitors.verdicts import OFF, UNKNOWN
+from sundog.daemon.operations import Answer, Call, one_line
+from sundog.monitord import replay, trial
+
+YEAR_S, MOST_POINTS, LISTED_WITHIN_S = 366 * 86400, 2000, 5.0
+
+
+def _configured(call: Call, group: str) -> Sequence[Monitor]:
+    cluster = call.daemon.settlement.cluster
+    if group and group not in cluster.groups:
+        raise BadRequest(f"there is no group {quoted(group)}", "sundog status lists the groups")
+    return cluster.groups[group].monitors if group else cluster.monitors
+
+
+def _monitor(call: Call, group: str, name: str) -> Monitor:
+    found = next((one for one in _configured(call, group) if one.name == name), None)
+    if found is None:
+        raise BadRequest(f"{f'group {group}' if group else 'the host'} has no monitor {quoted(name)}",
+                         "sundog monitor list shows all")
+    return found
+
+
+def _bounded(name: str, value: float, least: float, most: float) -> None:
+    if not least <= value <= most:
+        raise BadRequest(f"{name} is out of bounds", f"give {least:.0f} to {most:.0f}")
+
+
+async def _gathered(call: Call, own: Awaitable[Answer], nodes: Iterable[str], wait_s: float,
+                    **request: Any) -> Tuple[Dict[str, Answer], Dict[str, str]]:
+    """This host's answer and those of `nodes`, by host; and why some gave none."""
+    daemon = call.daemon
+    others, up = [one for one in nodes if one != daemon.name], daemon.peers.up()
+    mine, theirs = await asyncio.gather(own, daemon.peers.ask_all(
+        {**request, "here": True}, nodes=[one for one in others if one in up], within_s=wait_s))
+    answers = {daemon.name: mine, **{node: one for node, one in theirs.items() if one.get("ok")}}
+    return answers, {node: str(theirs.get(node, {}).get("error", "it is down")) for node in others
+                     if node not in answers}
+
+
+async def _rows(call: Call, only: str) -> Answer:
+    """Every monitor as this host knows it."""
+    daemon, rows = call.daemon, []
+    groups = daemon.settlement.cluster.groups
+    for group in [only] if only else [*groups, ""]:
+        told = daemon.watched.answers(groups[group]) if group else daemon.watched.of_host()
+        frozen = upkeep.parts(daemon.node.ledger.upkeep, group)
+        for one in (one for one in _configured(call, group) if one.name in told):
+            runs = told[one.name]["state"] != OFF
+            took_s, slowest_s = (daemon.watched.timings if runs else {}).get(f"{group}.{one.name}", (None, None))
+            rows.append({"group": group, "monitor": one.name, "resource": "", **told[one.name],
+                         "node": daemon.name if runs else None, "frozen": one.name in frozen,
+                         "within_s": one.watch.within_s, "took_s": took_s, "slowest_s": slowest_s})
+    return {"ok": True, "monitors": rows}
+
+
+async def monitors(call: Call, group: str, here: bool) -> Answer:
+    _configured(call, group)
+    if here:
+        return {"ok": True, "monitors": [row for row in (await _rows(call, group))["monitors"] if row["node"]]}
+    cluster = call.daemon.settlement.cluster
+    owners = {name: entry.owner for name, entry in call.daemon.node.ledger.groups.items() if entry.owner
+              and group in ("", name) and name in cluster.groups and cluster.groups[name].monitors}
+    nodes = cluster.nodes if cluster.monitors and not group else set(owners.values())
+    answers, unreached = await _gathered(call, _rows(call, group), nodes, LISTED_WITHIN_S, op="monitors", group=group)
+    rows = {(row["group"] or node, bool(row["group"]), row["monitor"]): row
+            for node, answer in answers.items() for row in answer["monitors"]}
+    for row in (row for row in rows.values() if row["node"] is None):
+        owner = owners.get(row["group"])
+        row.update({"state": UNKNOWN, "said": f"{owner} does not answer"} if owner in unreached else
+                   {"said": f"{row['group']} is not online"})
+    return {"ok": True, "monitors": list(rows.values()), "unreached": unreached}
+
+
+def _stored(call: Call, group: str, monitor: Monitor, since_s: int) -> Dict[str, Any]:
+    """Where its answers are, as monitord/query.py takes it."""
+    _bounded("since_s", since_s, 1, YEAR_S)
+    if monitor.members:
+        raise BadRequest(f"{monitor.name} only combines other monitors, and has no answers of its own",
+                         f"ask for {' or '.join(monitor.members)}")
+    return {"folder": os.path.join(os.path.dirname(call.daemon.journal.path), "answers"),
+            "name": f"{group}.{monitor.name}", "since_s": since_s}
+
+
+def _hosts(call: Call, group: str) -> Tuple[str, ...]:
+    cluster = call.daemon.settlement.cluster
+    return tuple(cluster.groups[group].nodes if group else cluster.nodes)
+
+
+async def monitor_answers(call: Call, group: str, monitor: str, since_s: int, points: int, here: bool) -> Answer:
+    found = _monitor(call, group, monitor)
+    stored = _stored(call, group, found, since_s)
+    _bounded("points", points, 1, MOST_POINTS)
+    step_s = math.ceil(since_s / points)
+    answers, unreached = await _gathered(
+        call, call.daemon.queries.run("answers", **stored, step_s=step_s), () if here else _hosts(call, group), SPARE_S,
+        op="monitor-answers", group=group, monitor=monitor, since_s=since_s, points=points)
+    every = [{**one, "node": node} for node, answer in answers.items() for one in answer["points"]]
+    return {"ok": True, "within_s": found.watch.within_s, "step_s": step_s, "unreached": unreached,
+            "points": sorted(every, key=lambda one: one["time"])}
+
+
+async def monitor_replay(call: Call, group: str, monitor: str, within_s: float, tries: int, since_s: int,
+                         here: bool) -> Answer:
+    found, hosts, steps_window_s = _monitor(call, group, monitor), _hosts(call, group), \
+        call.daemon.settlement.cluster.recovery.window_s
+    within_s, tries = within_s or found.watch.within_s, tries or found.tries
+    _bounded("within_s", within_s, Within.least_s, Within.most_s)
+    _bounded("tries", tries, 1, MOST_TRIES)
+    settings = [(found.watch.within_s, found.tries), (within_s, tries)]
+    own = call.daemon.queries.run("replayed", **_stored(call, group, found, since_s), settings=settings)
+    if here:
+        return {"ok": True, **await own}
+    steps = found.steps if group and len(hosts) > 1 else replace(found.steps, moves=0)
+    if not group and not steps.script:
+        steps = replace(steps, restarts=0)
+    if any(monitor in one.members for one in _configured(call, group)):
+        steps = replace(steps, restarts=0, moves=0, final="nothing")
+    answers, unreached = await _gathered(call, own, hosts, SPARE_S, op="monitor-replay", group=group, monitor=monitor,
+                                         within_s=within_s, tries=tries, since_s=since_s)
+    present, proposed = ({"within_s": limit_s, "tries": count, "failures": replay.actions(
+        (replay.Failure(*one)._replace(node=node) for node, answer in answers.items()
+         for one in answer["failures"][at]), steps, steps_window_s)} for at, (limit_s, count) in enumerate(settings))
+    return {"ok": True, "answers": sum(one["answers"] for one in answers.values()), "unreached": unreached,
+            "first": min((one["first"] for one in answers.values() if one["first"]), default=None),
+            "slowest_s": max(one["slowest_s"] for one in answers.values()), "present": present, "proposed": proposed}
+
+
+async def monitor_test(call: Call, group: str, monitor: str, node: str, standby: bool) -> Answer:
+    daemon, found = call.daemon, _monitor(call, group, monitor)
+    if standby:
+        if not found.compared:
+            raise BadRequest(f"a monitor of type {found.type} is not compared with standbys")
+        return {"ok": True, **await daemon.queries.test(replace(found, zone=""))}
+    asked = [_monitor(call, group, name) for name in found.members] or [found]
+    if node and node not in _hosts(call, group):
+        raise BadRequest(f"{monitor} does not run on {quoted(node)}", f"name one of {', '.join(_hosts(call, group))}")
+    entry = daemon.node.ledger.groups.get(group)
+    node = node or (entry and entry.owner) or daemon.name
+    if node != daemon.name:
+        return await daemon.peers.ask(node, {"op": "monitor-test", "group": group, "monitor": monitor, "node": node},
+                                      within_s=max(one.watch.within_s for one in asked) + SPARE_S)
+    answers = await asyncio.gather(*map(daemon.queries.test, asked))
+    return {"ok": True, "node": node, **trial.outcome(found, {one.name: said for one, said in zip(asked, answers)})}
+
+
+async def freeze(call: Call, request: str, group: str, name: str, reason: str, for_s: int, by: str) -> Answer:
+    _configured(call, group)
+    if f"{group}.{name}" not in call.daemon.settlement.cluster.parts:
+        raise BadRequest(f"{f'group {group}' if group else 'the host'} has no resource or monitor {quoted(name)}")
+    _bounded("for_s", for_s, request == SUSPEND, YEAR_S)
+    if request == SUSPEND and not one_line(reason):
+        raise BadRequest("the reason is missing", "say why, for those who read the status meanwhile")
+    call.asked(by, f"{request} {upkeep.subject(upkeep.key(f'{group}.{name}'))}", group)
+    now = int(time.time())
+    entry = upkeep.Upkeep(one_line(reason), one_line(by) or "a program", now, now + for_s)
+    return await call.daemon.request(request, f"{group}.{name}", "", "", words(entry))
+
+
+async def timings(call: Call, took: Dict[str, str]) -> Answer:
+    try:
+        pairs = {name: text.split() for name, text in took.items()}
+        call.daemon.watched.timings = {name: (float(last), float(slowest)) for name, (last, slowest) in pairs.items()}
+    except ValueError:
+        raise BadRequest("took has two numbers for each monitor") from None
+    return {"ok": True}
+
+
+HANDLERS = {"monitors": monitors, "monitor-answers": monitor_answers, "monitor-replay": monitor_replay,
+            "monitor-test": monitor_test, "freeze": freeze, "timings": timings}

@@ -1,0 +1,1 @@
+"""The configuration in force, and the next one on its way."""

@@ -1,0 +1,357 @@
+"""A new configuration on its way to being this node's: checked, kept, agreed through the ledger, applied to SMF."""
+import asyncio
+import os
+import threading
+from concurrent.futures import Executor
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import Any, Callable, Coroutine, Dict, Iterable, List, Mapping, Optional, Set, Tuple, TypeVar
+
+from sundog.config.diff import Diff, diff
+from sundog.config.edit import without_work
+from sundog.config.install import BEFORE, install
+from sundog.config.load import parse
+from sundog.config.model import Cluster
+from sundog.config.sections import paths
+from sundog.config.sections.placement import has_rules
+from sundog.control.client import END
+from sundog.core.group import holdings
+from sundog.core.lead import requests
+from sundog.core.ledger import formats
+from sundog.core.ledger.effects import FetchConfig
+from sundog.core.ledger.events import Configured, Event
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.vote import voters
+from sundog.daemon.groups.execute import Execution, Tell
+from sundog.daemon.settings.bundle import Bundle, BundleServer, FetchFailed, Shelf, fetch, not_kept
+from sundog.daemon.settings.heartbeats import LinkStates, must_stay_in_touch
+from sundog.daemon.settings.history import History
+from sundog.daemon.tasks import Tasks, in_thread
+from sundog.errors import ConfigProblem, NotPermitted, SundogError
+
+_AGAIN_S = 1.0
+_LARGE = 4096                           # characters
+_HELD_FOR_S = 10.0                      # then starts that wait for instances are left to other nodes
+_AGREED_WITHIN_S = 8.0
+
+Answer = Dict[str, Any]
+Result = TypeVar("Result")
+Ask = Callable[..., Coroutine[Any, Any, Answer]]        # the fields of events.Requested, from `op` on
+
+
+class Outdated(SundogError):
+    """A change was made to a configuration that is no longer in force."""
+
+
+class Settlement:
+    """Follows the configuration that the ledger names. `apply_to_smf` blocks; `ask` puts a request to the leader."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, pool: Executor, cluster: Cluster, name: str, key: bytes,
+                 shelf: Shelf, types: Mapping[str, type], execution: Execution, ledger: Callable[[], Ledger], ask: Ask,
+                 apply_to_smf: Callable[[Cluster], None], happen: Callable[[Event], None], tell: Tell) -> None:
+        self.loop, self.pool, self.cluster, self.name, self.key = loop, pool, cluster, name, key
+        self.shelf, self.types, self.execution = shelf, types, execution
+        self.ledger, self.ask, self.apply_to_smf, self.happen, self.tell = ledger, ask, apply_to_smf, happen, tell
+        self.server = BundleServer(loop, shelf, key, Bundle(cluster.source, cluster.files), tell)
+        self.link_states: LinkStates = lambda peer: {}
+        # Links or timing edited by hand are a repair: the configuration that they replace must not come back.
+        named = ledger().config_digest
+        self._replaced = ledger().config_version if named not in ("", cluster.digest) and shelf.get(named) else 0
+        self.history = History(os.path.join(os.path.dirname(shelf.kept), "configurations"))
+        self._read = cluster                            # the last one that was parsed: checked, then applied
+        self._tasks = Tasks(loop, "a new configuration")
+        self._asked: Set[str] = set()                   # what this run has put to the leader, who may still take it
+        self._order: Optional[FetchConfig] = None
+        self._task: "Optional[asyncio.Task[None]]" = None
+        self._settled = asyncio.Event()
+        self.outside = ""                               # why this host belongs to the cluster no more, or not yet
+        self._late: "Optional[asyncio.Task[None]]" = None       # lays out what was in force before this run began
+        self._unmade: Tuple[str, ...] = ()              # groups whose instances are not there yet, or are others
+        self._files, self._over = threading.Lock(), False
+        self._written: "Optional[asyncio.Future[None]]" = None  # the last that a thread has put, or puts, in force
+
+    async def open(self) -> None:
+        await self.server.open(list(paths.seats(self.cluster, self.name).values()))
+
+    async def close(self) -> None:
+        self._tasks.cancel()
+        await self.server.close()
+        with self._files:               # what is being put in place is one configuration
+            self._over = True
+
+    def catch_up(self, lay_out: Callable[[], None], groups: Iterable[str]) -> None:
+        """Have the configuration that this run began with laid out, beside all else; starts of `groups` wait for it."""
+        self._unmade = tuple(groups)
+        self.execution.hold(self._unmade)
+        self._late = self._tasks.begin(self._catch_up(lay_out))
+
+    async def _catch_up(self, lay_out: Callable[[], None]) -> None:
+        until = self.loop.time() + _HELD_FOR_S
+
+        def held_up(trouble: str) -> None:
+            if self.loop.time() >= until:
+                self.execution.refuse_held(f"its instances cannot be made here: {trouble}")
+        await self._insist("the configuration of this host", lambda: self._write(lay_out), held_up)
+        self._made()
+
+    def _made(self) -> None:
+        self._unmade = ()
+        self.execution.hold()
+
+    # ---- an operator applies
+
+    async def read(self, source: str, files: Mapping[str, str]) -> Cluster:
+        """A large file is parsed in a thread, or it would hold up the heartbeats. Raises ConfigProblem."""
+        if (source, files) != (self._read.source, self._read.files):
+            reading = partial(parse, source, name="cluster.yaml", types=self.types, files=files)
+            self._read = reading() if len(source) < _LARGE else await in_thread(self.loop, reading)
+        return self._read
+
+    @property
+    def version(self) -> Optional[int]:
+        """That of `cluster`; None while the ledger names another configuration."""
+        ledger = self.ledger()
+        return ledger.config_version if ledger.config_digest == self.cluster.digest else None
+
+    async def remember(self) -> None:
+        """Keep the configuration in force: one that a host starts with is not in its history yet. Raises NotKept."""
+        if self.version is not None:
+            try:
+                await in_thread(self.loop, partial(self.history.keep, self.version, self.cluster))
+            except OSError as error:
+                raise not_kept(error, "the configuration in force") from error
+
+    def extensible(self, change: Diff, new: Cluster) -> Dict[str, Tuple[str, ...]]:
+        """The groups that get their added resources while they run, as Ask.extends."""
+        return holdings.extensible({name: new.groups[name].holds for name in change.extended}, self.ledger())
+
+    def must_be_based_on(self, version: Optional[int], new: Cluster) -> None:
+        """The leader closes the remaining gap: it compares the digest of what this node has when it asks."""
+        ledger = self.ledger()
+        if version not in (None, ledger.config_version) and new.digest != ledger.config_digest:
+            raise Outdated(f"the change is based on configuration {version}, but {ledger.config_version} is in force",
+                           "'sundog rollback --list' shows what has changed; make your change again in a new "
+                           f"'sundog export', or overwrite the others with --base {ledger.config_version}")
+
+    async def apply(self, source: str, files: Mapping[str, str], base_version: Optional[int] = None,
+                    stops_later: bool = False) -> Answer:
+        """Check, keep and put to the leader. Raises ConfigProblem with everything that is wrong.
+
+        Nodes that go give up their groups and votes first, by a configuration of their own. The answer names them as
+        `leaving`, each with what it still has: then the same is to be applied again.
+        `stops_later`: the groups that change will be stopped by then.
+        """
+        new = await self.read(source, files)
+        await self.remember()
+        self.must_be_based_on(base_version, new)
+        change = diff(self.cluster, new)
+        self.must_be_possible(change, new)
+        extends = self.extensible(change, new)
+        refused = requests.still_active([name for name in change.removed + change.changed if name not in extends],
+                                        self.ledger())
+        if refused is not None and not stops_later:
+            raise ConfigProblem(refused.text, refused.remedy)
+        leaving = {name: why for name, why in ((one, requests.ties(one, self.ledger())) for one in change.going) if why}
+        if not leaving:
+            return await self._put(new, change)
+        text = self.cluster.source
+        for name in leaving:
+            text = without_work(text, name)
+        between = parse(text, name="cluster.yaml", types=self.types, files=self.cluster.files)
+        answer = await self._put(between, diff(self.cluster, between))
+        with suppress(NotPermitted):    # a leader of the first release moves them without being asked
+            await self.ask(requests.VACATE, "", ",".join(leaving), "", ())
+        return {**answer, "leaving": leaving}
+
+    async def _put(self, new: Cluster, change: Diff) -> Answer:
+        bundle = Bundle(new.source, new.files)
+        ledger = self.ledger()
+        if bundle.digest == ledger.config_digest:
+            return {"ok": True, "text": "this configuration is in force already", "version": ledger.config_version}
+        self._asked.add(bundle.digest)
+        self.shelf.put(bundle)
+        names, groups = voters.wanted(new), ",".join(change.removed + change.changed)
+        extends = self.extensible(change, new)
+        if change.coming or change.going:
+            said = await self._ask_for_nodes(groups, ",".join(new.nodes), bundle.digest, names, extends)
+        else:
+            said = await self.ask("apply", groups, "", bundle.digest,
+                                  names if names != voters.wanted(self.cluster) else (), extends)
+        agreed = await self.agreed(bundle.digest)
+        if self.ledger().config_digest != bundle.digest:
+            agreed = ledger.config_version + 1          # a later change must not pass for this one
+        return {"ok": True, "text": f"{said['text']}; {change}", "version": agreed}
+
+    async def _ask_for_nodes(self, groups: str, nodes: str, digest: str, names: Tuple[str, ...],
+                             extends: Dict[str, Tuple[str, ...]]) -> Answer:
+        try:
+            return await self.ask(requests.MEMBERS, groups, nodes, digest, names, extends)
+        except NotPermitted as refused:
+            if self.ledger().format >= formats.SECOND or not refused.what.startswith("there is no group"):
+                raise
+            raise ConfigProblem("nodes cannot come or go while an earlier version of Sundog leads the cluster",
+                                "upgrade the other hosts first") from refused
+
+    def must_be_possible(self, change: Diff, new: Cluster) -> None:
+        if self.name not in new.nodes:
+            raise ConfigProblem(f"{self.name}, this host, is not among its nodes", "apply it on a node that stays")
+        unknown = [name for name, member in self.ledger().members.items()
+                   if member.joined and name not in self.cluster.nodes and name not in new.nodes]
+        if unknown:
+            # They would go without a word about their groups and votes: what this host has is no measure of who goes.
+            raise ConfigProblem(f"{unknown[0]} is in the cluster and not among its nodes: the configuration that this "
+                                "host has is an older one, or was changed by hand", "apply it on a host that has "
+                                f"the one in force; there 'sundog node remove {unknown[0]}' takes that out")
+        if change.fixed:
+            raise ConfigProblem(f"{', '.join(change.fixed)}: cannot change while the cluster runs",
+                                "disable the coordinator on every node, put the file in place, enable it again")
+        must_stay_in_touch(self.cluster, new, change, self.ledger(), self.link_states)
+        later = "there are alerts" if new.alerts else "groups have monitors" \
+            if any(group.monitors for group in new.groups.values()) else ""
+        later = later or ("hosts have monitors" if new.monitors else "")
+        later = later or ("there are cluster links" if new.cluster_links else "")
+        later = later or ("there are placement rules" if has_rules(new) else "")
+        if later and self.ledger().format < formats.SECOND:
+            raise ConfigProblem(f"{later}, and not every node is known to run a version that has them",
+                                "upgrade all nodes and have them join; 'sundog log' shows FORMAT then")
+        for old in {**self.cluster.retired, **self.cluster.holders}.values():
+            again = next((one.name for one in new.holders.values() if one.name != old.name
+                          and replace(one, name=old.name) == old), None)
+            if again is not None and old.name in self.ledger().voters:
+                raise ConfigProblem(f"holder {again}: {old.name}, which votes, is the same place, and has one writer",
+                                    f"keep the name {old.name}; or apply it without, and with {again} when 'sundog "
+                                    f"quorum status' does not show {old.name} any more")
+
+    async def agreed(self, digest: str) -> int:
+        """The version under which it is in force here, or the ledger's when that takes longer."""
+        until = self.loop.time() + _AGREED_WITHIN_S
+        while self.cluster.digest != digest and self.loop.time() < until:
+            self._settled.clear()
+            try:
+                await asyncio.wait_for(self._settled.wait(), until - self.loop.time())
+            except asyncio.TimeoutError:
+                break
+        return self.ledger().config_version
+
+    # ---- the ledger names one
+
+    def wanted(self, order: FetchConfig) -> None:
+        """Get this configuration, from wherever it is; the same order again changes nothing."""
+        if self._order == order and self._task is not None:
+            return
+        self._order = order
+        if self._task is not None:
+            self._task.cancel()
+        self._task = self._tasks.begin(self._settle(order))
+
+    async def _settle(self, order: FetchConfig) -> None:
+        taken = await self._insist(f"configuration {order.version} from {order.source}", lambda: self._taken(order))
+        self._follow(order, *taken)
+        self._task = None
+        self._settled.set()
+
+    async def _insist(self, what: str, attempt: Callable[[], Coroutine[Any, Any, Result]],
+                      failed: Callable[[str], None] = lambda trouble: None) -> Result:
+        """Again and again, until it succeeds; the same trouble is told once, and `failed` each time."""
+        trouble = ""
+        while True:
+            try:
+                return await attempt()
+            except SundogError as error:
+                again = str(error)
+            except OSError as error:
+                again = str(not_kept(error, "a file of this host"))
+            if again != trouble:
+                trouble = again
+                self.tell("CONFIG-NOT-TAKEN", "error", f"{what}: {trouble}")
+            failed(again)
+            await asyncio.sleep(_AGAIN_S)
+
+    async def _write(self, call: Callable[..., None], *what: Any) -> None:
+        """In a thread, which goes on though its order is cancelled: an older configuration must not come last."""
+        if self._written is not None:
+            await asyncio.wait([self._written])
+        self._written = self.loop.run_in_executor(self.pool, call, *what)
+        await asyncio.shield(self._written)
+
+    async def _taken(self, order: FetchConfig) -> Tuple[Bundle, Cluster, Diff]:
+        """The configuration that the order names, in force on this host. Raises SundogError, OSError."""
+        bundle = await self._bundle(order)
+        new = await self.read(bundle.source, bundle.files)
+        if self.name not in new.nodes:
+            self.shelf.put(bundle)                      # it is looked at again each second
+            outside = ConfigProblem(
+                f"{self.name} is not among its nodes: this host is in the cluster no more, or not yet",
+                f"'sundog node add {self.name}' on one of them takes it in; else, here: {END}")
+            self.outside = f"configuration {order.version}: {outside}"
+            raise outside
+        change = diff(self.cluster, new)
+        spreads = self.ledger().timeouts is not None and order.version != self._replaced
+        fixed = change.fixed if spreads else change.fixed + change.heartbeats
+        if fixed:
+            raise ConfigProblem(f"{', '.join(fixed)}: differs from what this node was started with",
+                                "copy the other nodes' /etc/sundog here and restart the coordinator")
+        active = set(self.execution.active())
+        extended = {name for name in active.intersection(change.extended)
+                    if holdings.covers(self.ledger(), new.groups[name])}
+        replaced = [name for name in change.removed + change.changed if name not in extended]
+        running = [name for name in replaced if name in active]
+        if running:
+            # It was brought online here by the configuration before: put in force now, it would be lost sight of.
+            raise ConfigProblem(f"group {', '.join(running)}: its resources change while it is active on this node",
+                                f"sundog group offline {running[0]}, and online after")
+        if self._late is not None:
+            self._late.cancel()         # this one is laid out instead
+        self.execution.hold({*self._unmade, *replaced})
+        try:
+            await self._write(self._put_in_force, bundle, new, order.version, change)
+        except BaseException:
+            self.execution.hold(self._unmade)
+            raise
+        return bundle, new, change
+
+    def _follow(self, order: FetchConfig, bundle: Bundle, new: Cluster, change: Diff) -> None:
+        self.cluster, self.outside = new, ""
+        self.server.current = bundle
+        if change.heartbeats:
+            self._tasks.begin(self.open())
+        self._asked.discard(bundle.digest)
+        self.shelf.clear(keep={bundle.digest, *self._asked})
+        self.execution.reconfigure(new)
+        self._made()
+        self.tell("CONFIGURED", "notice", f"configuration {order.version} is in force here: {change}")
+        self.happen(Configured(new, order.version))
+
+    def _put_in_force(self, bundle: Bundle, new: Cluster, version: int, change: Diff) -> None:
+        with self._files:
+            if self._over:
+                return
+            # The one before may have been changed by hand, and be nowhere else.
+            install(self.cluster.source, self.cluster.files, os.path.join(self.shelf.etc, BEFORE))
+            self.shelf.put(bundle)                      # for edited.py, also where another node has applied it
+            self.history.keep(version, new, str(change))
+            self.shelf.install(bundle)
+        self.apply_to_smf(new)
+
+    async def _bundle(self, order: FetchConfig) -> Bundle:
+        for known in (self.cluster, self._read):
+            if known.digest == order.digest:
+                return Bundle(known.source, known.files)
+        kept = self.shelf.get(order.digest)
+        if kept is not None:
+            return kept
+        others = [order.source] + [name for name in self.cluster.nodes if name not in (order.source, self.name)]
+        trouble = FetchFailed(f"configuration {order.digest[:12]} is nowhere")
+        for other in others:
+            try:
+                return await fetch(self._addresses(other), self.key, order.digest)
+            except FetchFailed as error:
+                trouble = error
+        raise trouble
+
+    def _addresses(self, other: str) -> List[Tuple[str, int]]:
+        if other not in self.cluster.nodes or other == self.name:
+            return []
+        seats, own = paths.seats(self.cluster, other), paths.seats(self.cluster, self.name)
+        return [seat for link, seat in seats.items() if link in own]

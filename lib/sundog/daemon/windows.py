@@ -1,0 +1,32 @@
+"""Tells the core which failback windows are open, by the local time of the host that leads."""
+import time
+from typing import List
+
+from sundog.config.sections.placement import window_is_open
+from sundog.core.lead import failback
+from sundog.core.ledger.ledger import ONLINE
+from sundog.daemon.coordinator import Coordinator
+from sundog.errors import NotPermitted
+
+
+class Windows:
+    def __init__(self, daemon: Coordinator) -> None:
+        self._daemon, self._look_at = daemon, 0.0
+
+    def look(self, now: float) -> None:
+        daemon = self._daemon
+        if now < self._look_at or daemon.node.leader != daemon.name:
+            return
+        self._look_at = now + daemon.cluster.timing.timeout_s
+        clock, groups = time.localtime(), daemon.cluster.groups
+        due = [name for name, entry in daemon.node.ledger.groups.items()
+               if name in groups and entry.state == ONLINE and failback.preferred(groups[name], entry.owner)
+               and window_is_open(groups[name].failback, 60 * clock.tm_hour + clock.tm_min)]
+        if due:
+            daemon.begin(self._tell(due))
+
+    async def _tell(self, groups: List[str]) -> None:
+        try:
+            await self._daemon.request(failback.WINDOW, ",".join(groups))
+        except NotPermitted:
+            pass                        # the next leader looks at its own clock

@@ -1,0 +1,1 @@
+"""sundog-failfast: resets this host when its lease has run out. Standard library only."""

@@ -1,0 +1,1 @@
+"""A shared raw partition as vote holder and heartbeat path."""

@@ -1,0 +1,1 @@
+"""Authenticated TCP connections between hosts."""

@@ -1,0 +1,1 @@
+"""sundogd --witness: a vote on a third host."""

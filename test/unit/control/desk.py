@@ -1,0 +1,82 @@
+"""The daemon's real control socket, in a thread, before a desk that a test drives; and users with authorisations."""
+import asyncio
+import threading
+from contextlib import contextmanager
+from types import SimpleNamespace
+
+from sundog.config.model import Rules
+from sundog.daemon import callers
+from sundog.daemon.answers.desk import Desk
+from sundog.daemon.control import Control
+from sundog.daemon.journal import Journal
+from sundog.errors import NotPermitted
+from unit.coordinator import group, status
+
+HELD = {"root": ["solaris.*"], "ann": ["solaris.smf.manage.sundog/web"], "reader": ["solaris.sundog.read"],
+        "operator": ["solaris.smf.manage.sundog"], "guest": ["solaris.mail.mailq"], "sundogui": []}
+UIDS = {name: 7000 + number for number, name in enumerate(HELD)}
+
+
+def users(monkeypatch):
+    """Name -> authorisations, which a test may change at any time."""
+    held, names = dict(HELD), {uid: name for name, uid in UIDS.items()}
+    monkeypatch.setattr(callers, "account", lambda who: (names.get(who, who), held.get(names.get(who, who), [])))
+    monkeypatch.setattr(callers, "KEPT_S", 0)
+    return held
+
+
+class Shop(Desk):
+    def __init__(self, folder, name):
+        self.path, self.journal = str(folder / name), Journal(str(folder / f"{name}.journal"), lambda text: None)
+        self.now = {**status(web=group(), payroll=group()), "node": name, "arbiter": {}}
+        self.cluster = SimpleNamespace(groups={one: SimpleNamespace(resources=(), rules=Rules())
+                                               for one in self.now["groups"]})
+        self.requests = []
+        self.loop = asyncio.new_event_loop()
+
+    def tell(self, code, severity, text, group="", node=""):
+        self.journal.add(code, severity, text, group)
+
+    def status(self):
+        return self.now
+
+    async def request(self, op, group, node="", *more):
+        if group not in ("", *self.now["groups"]):
+            raise NotPermitted(f"there is no group {group}", "sundog status lists the groups")
+        self.requests.append((op, group))
+        return {"ok": True, "text": "accepted"}
+
+    def becomes(self, **changes):
+        self.now = {**self.now, **changes}
+        self.loop.call_soon_threadsafe(self.control.changed)
+
+    def said(self):
+        return [entry["text"] for entry in self.journal.last(100)]
+
+    def start(self):
+        async def begin():
+            self.control = Control(self.loop, self.path, self, self.journal)
+            await self.control.open()
+        asyncio.run_coroutine_threadsafe(begin(), self.loop).result(30)
+
+    def stop(self):
+        asyncio.run_coroutine_threadsafe(self.control.close(), self.loop).result(30)
+
+
+@contextmanager
+def coordinator(folder, name="n1"):
+    """Fails if anything has happened that would end a daemon."""
+    shop, defects = Shop(folder, name), []
+    shop.loop.set_exception_handler(lambda loop, context: defects.append(context))
+    thread = threading.Thread(target=shop.loop.run_forever, daemon=True)
+    thread.start()
+    try:
+        shop.start()
+        yield shop
+        assert defects == []
+    finally:
+        shop.stop()
+        shop.loop.call_soon_threadsafe(shop.loop.stop)
+        thread.join(30)
+        shop.loop.close()
+        shop.journal.close()

@@ -1,0 +1,350 @@
+"""The control socket and the daemon's side of failfast, over real sockets."""
+import asyncio
+import json
+import socket
+import stat
+from contextlib import suppress
+from typing import Any, Callable, Dict, List
+
+from sundog.daemon.backlog import MOST_WAITING, Backlog
+from sundog.daemon.control import Control, Desk
+from sundog.daemon.guard.deadline import DeadlineKeeper
+from sundog.daemon.journal import Journal
+from sundog.errors import NotPermitted
+from sundog.failfast.server import Keeper
+
+
+class Counter(Desk):
+    """A desk that says what it was asked."""
+
+    def __init__(self) -> None:
+        self.outcomes: List[Any] = []
+        self.known: List[Any] = []
+        self.said: List[Any] = []
+        self.again = True
+        self.state = "offline"
+        self.looks = 0                  # at the status; every age in it grows by a second with each
+
+    def tell(self, *what: Any) -> None:
+        self.said.append(what)
+
+    async def permit(self, group: str, resource: str) -> Dict[str, Any]:
+        raise NotPermitted(f"group {group} belongs to n2", "sundog explain web")
+
+    def outcome(self, *what: Any) -> bool:
+        self.outcomes.append(what)
+        return self.again
+
+    def identified(self, group: str, known: Dict[str, str]) -> None:
+        self.known.append((group, known))
+
+    def status(self) -> Dict[str, Any]:
+        self.looks += 1
+        age_s = float(self.looks)
+        web = {"state": self.state, "since_s": age_s, "watch": {"db": {"for_s": age_s}}}
+        return {"nodes": {"n1": {"state": "up", "since_s": age_s}}, "groups": {"web": web},
+                "arbiter": {"reached": True, "targets": {"10.0.0.1": {"answers": True, "answered_s": age_s}}},
+                "lease_s": age_s}
+
+    async def explain(self, group: str) -> Dict[str, Any]:
+        return {"group": group, "length": int(group)}
+
+    async def request(self, op: str, group: str, node: str = "", digest: str = "", voters: Any = ()) -> Dict[str, Any]:
+        return {"ok": True, "text": f"{op} {group} {node}"}
+
+
+class Call:
+    """One client's connection."""
+
+    def __init__(self, path: str) -> None:
+        self.path = path
+
+    async def __aenter__(self) -> "Call":
+        self.reader, self.writer = await asyncio.open_unix_connection(self.path)
+        return self
+
+    async def __aexit__(self, *error: Any) -> None:
+        self.writer.close()
+
+    async def line(self) -> Any:
+        return json.loads(await asyncio.wait_for(self.reader.readline(), 5))
+
+    async def ask(self, request: Any) -> Any:
+        self.writer.write((request if isinstance(request, bytes) else json.dumps(request).encode()) + b"\n")
+        return await self.line()
+
+
+def serve(tmp_path, scene: Callable[[Call, Counter, Control, Journal], Any]) -> List[Any]:
+    """What reached the loop's exception handler, which ends the daemon."""
+    defects: List[Any] = []
+
+    async def run() -> None:
+        asyncio.get_running_loop().set_exception_handler(lambda loop, context: defects.append(context["exception"]))
+        desk, journal = Counter(), Journal(str(tmp_path / "journal"), lambda text: None)
+        control = Control(asyncio.get_running_loop(), str(tmp_path / "control"), desk, journal)
+        await control.open()
+        try:
+            async with Call(str(tmp_path / "control")) as call:
+                await scene(call, desk, control, journal)
+        finally:
+            await control.close()
+            journal.close()
+    asyncio.run(asyncio.wait_for(run(), 10))
+    return defects
+
+
+def test_every_user_may_connect(tmp_path):
+    async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
+        assert stat.S_IMODE((tmp_path / "control").stat().st_mode) == 0o666
+    serve(tmp_path, scene)
+
+
+def test_a_refusal_comes_with_its_remedy(tmp_path):
+    async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
+        said = await call.ask({"op": "permit", "fmri": "x", "group": "web", "resource": "ip"})
+        assert said == {"ok": False, "error": "group web belongs to n2", "remedy": "sundog explain web"}
+    serve(tmp_path, scene)
+
+
+def test_an_outcome_is_handed_on_with_the_methods_words(tmp_path):
+    async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
+        said = await call.ask({"op": "outcome", "fmri": "f", "group": "web", "resource": "ip", "method": "stop",
+                               "ok": False, "error": "busy", "remedy": "fuser"})
+        assert said == {"ok": True}
+        await call.ask({"op": "outcome", "fmri": "f", "group": "web", "resource": "ip", "method": "start", "ok": False,
+                        "error": "no permit", "refused": True})
+        assert desk.outcomes == [("f", "web", "stop", False, "busy; fuser", False),
+                                 ("f", "web", "start", False, "no permit", True)]
+    serve(tmp_path, scene)
+
+
+def test_an_outcome_may_say_what_was_started_and_hear_that_it_is_of_no_use_to_try_again(tmp_path):
+    async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
+        told = {"op": "outcome", "fmri": "f", "group": "web", "method": "start", "ok": True}
+        assert await call.ask({**told, "known": {"pool tank": "17"}}) == {"ok": True}
+        assert desk.known == [("web", {"pool tank": "17"})]
+        assert (await call.ask({**told, "known": {"pool tank": 17}}))["ok"] is False
+        desk.again = False
+        assert await call.ask(told) == {"ok": True, "again": False}
+    serve(tmp_path, scene)
+
+
+def test_nonsense_is_refused_and_the_connection_goes_on(tmp_path):
+    async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
+        for nonsense in (b"hello", b"[]", b"{}", b'{"op": 5}', b'{"op": "reboot"}', b'{"op": "outcome"}', b"[" * 50_000,
+                         b'{"op": "log", "lines": "all"}', b'{"op": "apply", "source": "x", "files": [1]}', b"\xff",
+                         b'{"op": "apply", "source": "x", "files": {"x": "\\ud800"}}'):
+            assert (await call.ask(nonsense))["ok"] is False
+        assert (await call.ask({"op": "request", "request": "online", "group": "web"}))["text"] == "online web "
+    serve(tmp_path, scene)
+
+
+def test_a_line_that_is_too_long_is_refused_and_nobody_need_wait_for_the_answer(tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr("sundog.daemon.control.LARGEST_LINE", 1000)
+
+    async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
+        with socket.socket(socket.AF_UNIX) as hasty:
+            hasty.connect(call.path)
+            hasty.sendall(b"x" * 2000)
+        assert await call.ask(b"x" * 2000) == {"ok": False, "error": "a line longer than 1000 bytes", "remedy": ""}
+        assert await call.reader.read() == b""
+    assert serve(tmp_path, scene) == []
+
+
+def test_a_defect_in_an_operation_is_not_taken_for_a_mistake_of_the_client(tmp_path) -> None:
+    async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
+        call.writer.write(b'{"op": "explain", "group": "web"}\n')
+        assert await call.reader.read() == b""
+    assert [type(defect) for defect in serve(tmp_path, scene)] == [ValueError]
+
+
+def test_a_watcher_gets_a_line_at_every_change_and_none_for_the_passing_of_time(tmp_path):
+    async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
+        first = await call.ask({"op": "watch"})
+        assert first["status"]["groups"]["web"]["state"] == "offline"
+        control.changed()
+        while desk.looks < 2:
+            await asyncio.sleep(0.01)
+        desk.state = "starting"
+        control.changed()
+        assert (await call.line())["status"]["groups"]["web"]["state"] == "starting"
+    serve(tmp_path, scene)
+
+
+def test_a_watcher_that_hangs_up_is_forgotten_at_once(tmp_path):
+    async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
+        async with Call(str(tmp_path / "control")) as other:
+            await other.ask({"op": "watch"})
+            assert len(control._watchers) == 1
+        while control._watchers:
+            await asyncio.sleep(0)
+    serve(tmp_path, scene)
+
+
+def test_the_log_is_given_and_followed(tmp_path):
+    async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
+        journal.add("A", "info", "one")
+        journal.add("A", "info", "two")
+        assert (await call.ask({"op": "log", "lines": 1}))["entry"]["text"] == "two"
+        assert await call.line() == {"ok": True}
+        assert (await call.ask({"op": "log", "lines": 1, "follow": True}))["entry"]["text"] == "two"
+        journal.add("A", "info", "three")
+        assert (await call.line())["entry"]["text"] == "three"
+    serve(tmp_path, scene)
+
+
+class Failfast:
+    """Failfast's socket, answered when the test says so."""
+
+    def __init__(self, tmp_path: Any) -> None:
+        self.sock = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        self.sock.setblocking(False)
+        self.sock.bind(str(tmp_path / "failfast"))
+        self.deadline = Keeper(str(tmp_path / "kept"))
+
+    async def next(self) -> Any:
+        while True:
+            try:
+                return self.sock.recvfrom(256)
+            except BlockingIOError:
+                await asyncio.sleep(0)
+
+    async def reply(self) -> None:
+        datagram, sender = await self.next()
+        self.sock.sendto(self.deadline.answer(datagram), sender)
+
+
+def keep(tmp_path, scene: Callable[[DeadlineKeeper, Failfast, List[str]], Any]) -> None:
+    async def run() -> None:
+        told: List[str] = []
+        failfast = Failfast(tmp_path)
+        keeper = DeadlineKeeper(asyncio.get_running_loop(), str(tmp_path / "own"), str(tmp_path / "failfast"), 100,
+                                lambda code, severity, text: told.append(code), lambda: told.append("RESET"))
+        try:
+            await scene(keeper, failfast, told)
+        finally:
+            keeper.close()
+            failfast.sock.close()
+    asyncio.run(asyncio.wait_for(run(), 10))
+
+
+def test_only_the_acknowledgement_of_the_current_deadline_counts(tmp_path):
+    async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: List[str]) -> None:
+        keeper.set(10.0)
+        keeper.set(20.0)
+        await failfast.reply()
+        assert not await keeper.confirmed(0.02)
+        await failfast.reply()
+        assert await keeper.confirmed(1.0)
+        assert failfast.deadline.at == 20.0
+    keep(tmp_path, scene)
+
+
+def test_a_silent_failfast_is_told_once_and_asked_again(tmp_path):
+    async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: List[str]) -> None:
+        keeper.set(10.0)
+        assert (await failfast.next())[0] == b"arm 101 10.000000"
+        assert (await failfast.next())[0] == b"arm 101 10.000000"
+        assert (await failfast.next())[0] == b"arm 101 10.000000"
+        assert told == ["FAILFAST-SILENT"]
+        await failfast.reply()
+        assert await keeper.confirmed(1.0)
+        assert told == ["FAILFAST-SILENT", "FAILFAST-BACK"]
+    keep(tmp_path, scene)
+
+
+def test_an_answer_that_nobody_waits_for_is_found_with_the_next_deadline(tmp_path):
+    async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: List[str]) -> None:
+        for beat in range(8):
+            keeper.set(10.0 + beat)
+            assert not keeper.loop.remove_reader(keeper._sock.fileno()), "the answer would wake the daemon"
+            await failfast.reply()
+            assert not keeper.acknowledged
+            await asyncio.sleep(0.05)                   # in all longer than failfast may be silent
+        assert told == []
+        assert await keeper.confirmed(0.0)
+    keep(tmp_path, scene)
+
+
+def test_the_daemon_itself_resets_a_host_whose_deadline_has_passed(tmp_path):
+    async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: List[str]) -> None:
+        keeper.set(10.0)
+        assert not keeper.passed(9.9)
+        assert told == []
+        assert keeper.passed(10.0)
+        assert told == ["RESET"]
+    keep(tmp_path, scene)
+
+
+def test_who_follows_the_journal_and_does_not_read_is_told_how_much_is_left_out(tmp_path):
+    async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
+        backlog = Backlog()
+        for number in range(MOST_WAITING + 7):
+            backlog.add({"text": str(number)})
+        assert [(await backlog.next())["text"] for _ in range(2)] == ["0", "1"]
+        backlog.add({"text": "later"})
+        told = [(await backlog.next())["text"] for _ in range(MOST_WAITING)]
+        assert (told[-3], told[-1]) == (str(MOST_WAITING - 1), "later")
+        assert told[-2].startswith("7 entries are left out here, as nobody read them in time")
+    serve(tmp_path, scene)
+
+
+def test_so_many_may_follow_and_others_are_still_answered(tmp_path, monkeypatch):
+    monkeypatch.setattr("sundog.daemon.control.MOST_FOLLOWERS", 2)
+
+    async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
+        async with Call(call.path) as one, Call(call.path) as two, Call(call.path) as three:
+            assert (await one.ask({"op": "watch"}))["ok"]
+            journal.add("X", "notice", "text")
+            assert (await two.ask({"op": "log", "follow": True}))["entry"]["code"] == "X"
+            for request in ({"op": "watch"}, {"op": "log", "follow": True}):
+                assert "2 clients follow" in (await three.ask(request))["error"]
+            assert (await three.ask({"op": "status"}))["ok"]
+        while control._followers:
+            await asyncio.sleep(0.01)
+        assert (await call.ask({"op": "watch"}))["ok"]
+    serve(tmp_path, scene)
+
+
+def test_clients_leave_descriptors_for_everything_else(tmp_path, monkeypatch):
+    monkeypatch.setattr("sundog.daemon.control.most_connected", lambda: 2)
+
+    async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
+        assert (await call.ask({"op": "status"}))["ok"]
+        async with Call(call.path) as two:
+            assert (await two.ask({"op": "status"}))["ok"]
+            async with Call(call.path) as three:
+                with suppress(ConnectionError):
+                    assert await three.reader.read() == b""
+        assert [entry["code"] for entry in journal.last(9)] == ["CLIENTS-FULL"]
+        while control._connected > 1:
+            await asyncio.sleep(0.01)
+        async with Call(call.path) as two:
+            assert (await two.ask({"op": "status"}))["ok"]
+    serve(tmp_path, scene)
+
+
+def test_who_asks_and_what_an_operator_notes_is_in_the_journal(tmp_path):
+    async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
+        await call.ask({"op": "request", "request": "move", "group": "web", "node": "n2", "by": "ann as root"})
+        await call.ask({"op": "request", "request": "clear", "group": "web"})
+        assert (await call.ask({"op": "note", "text": "backup\n\x1b[2J begins", "severity": "warning", "by": "ann"})) \
+            == {"ok": True, "text": "ann: backup [2J begins"}
+        assert desk.said == [("ASKED", "notice", "ann as root asks: move web n2", "web"),
+                             ("ASKED", "notice", "a program asks: clear web", "web"),
+                             ("NOTE", "warning", "ann: backup [2J begins", "")]
+        assert (await call.ask({"op": "note", "text": " "}))["error"] == "there is no text to write"
+        assert not (await call.ask({"op": "note", "text": "x", "severity": "bad"}))["ok"]
+    assert serve(tmp_path, scene) == []
+
+
+def test_a_configuration_that_waits_for_a_node_to_leave_is_one_request_in_the_journal(tmp_path, monkeypatch):
+    async def apply(daemon, source, *more):
+        return {"ok": True, "text": source, "version": 2, **({"leaving": {"n3": "web"}} if source == "less" else {})}
+    monkeypatch.setattr("sundog.daemon.operations.configuration._apply", apply)
+
+    async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
+        for source in ("less", "less", "less", "more", "more"):
+            await call.ask({"op": "apply", "source": source, "files": {}, "by": "ann"})
+        assert desk.said == [("ASKED", "notice", "ann asks: apply a configuration", "")] * 3
+    assert serve(tmp_path, scene) == []

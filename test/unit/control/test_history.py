@@ -1,0 +1,107 @@
+"""The log of the whole cluster, last words, and the status of another host: commands against three real daemons."""
+import asyncio
+import json
+import os
+
+import pytest
+
+from sundog import peers
+from sundog.cli.main import run
+from sundog.cli.parts import elsewhere, journals
+from sundog.cli.parts.session import Session
+from sundog.core.ledger import formats
+from sundog.incident import entries
+from sundog.incident.moves import STARTED, Move, Phase, with_steps
+from sundog.incident.story import instant
+from unit.daemon.test_three import play
+
+
+@pytest.fixture
+def sundog(capsys):
+    async def typed(machine, *words):
+        capsys.readouterr()
+        status = await asyncio.to_thread(run, ["--control", machine.smf.control, *words])
+        return (status, *capsys.readouterr())
+    return typed
+
+
+async def settled(cluster):
+    await cluster.until(lambda: all(cluster.entry(one.name).state == "online" and len(one.run.daemon.members()) == 3
+                                    and one.run.node.ledger.format >= formats.SECOND for one in cluster.machines), 30)
+
+
+def codes(machine):
+    return [entry["code"] for entry in machine.run.journal.last(1000)]
+
+
+def test_any_host_shows_the_lines_of_all_also_without_its_coordinator(tmp_path, sundog, monkeypatch):
+    async def scene(cluster):
+        await settled(cluster)
+        one, two, three = cluster.machines
+        for machine in (two, three, one):
+            assert (await sundog(machine, "log", f"Backup of {machine.name}"))[0] == 0
+        for _ in range(entries.RECENT):                         # n2 has to read its files now.
+            two.run.journal.add("JOINED", "notice", "filler")
+        _, out, _ = await sundog(three, "log", "--grep", "backup", "--json")
+        assert [json.loads(line)["host"] for line in out.splitlines()] == ["n2", "n3", "n1"]
+        assert (await sundog(three, "log", "--code", "note", "--host", "n1"))[1].count("Backup") == 1
+        for wrong in ({"lines": -1}, {"since": "soon"}, {"since": "999999999h"}, {"until": "0001-01-01T00:00+10:00"}):
+            assert not (await one.ask(op="journal", **wrong))["ok"]
+
+        monkeypatch.setattr(journals, "POLL_S", 0.02)
+        followed = journals.of_cluster(Session(one.smf.control), 1, True, entries.Choice(codes=("NOTE",)))
+        assert "Backup of n1" in (await asyncio.to_thread(next, followed))["text"]
+        for text in ("later", "last"):
+            await three.ask(op="note", text=text)
+            assert text in (await asyncio.to_thread(next, followed))["text"]
+
+        await three.kill()
+        monkeypatch.setattr(elsewhere, "possible", lambda control: True)
+        monkeypatch.setattr(elsewhere, "WITHIN_S", 20)
+        monkeypatch.setattr(peers, "of_this_host", lambda path: three.run.daemon.peers)
+        monkeypatch.setattr(entries, "JOURNAL", os.path.join(three.paths.var, "journal"))
+        assert (await sundog(three, "log", "--grep", "backup"))[1].count("Backup") == 3
+        assert "lines of n3 are missing" in (await sundog(one, "log"))[2]
+        await cluster.until(lambda: one.run.node.leader in ("n1", "n2"), 30)
+        status, out, err = await sundog(three, "status")
+        assert status == 3 and "told by n" in out and "web" in out and "no coordinator runs" in err
+        assert json.loads((await sundog(three, "status", "--from", "n2", "--json"))[1])["node"] == "n2"
+    play(tmp_path, 232, scene)
+
+
+def test_the_others_keep_the_last_words_of_a_host_and_tell_how_long_its_group_was_away(tmp_path, sundog):
+    async def scene(cluster):
+        await settled(cluster)
+        owner = cluster[cluster.owner()]
+        two, three = (one for one in cluster.machines if one is not owner)
+        daemon = owner.run.daemon
+        daemon.deadline.expire = lambda: None
+        daemon.tell("NOTE", "notice", "the last line")
+        daemon.health.troubles["root_disk"].text = "root_disk: no answer from the host"
+        daemon.health.condemn()
+        await owner.power_off()
+        await cluster.until(lambda: "GROUP-BACK" in codes(two) + codes(three)
+                            and cluster.entry(three.name).state == "online", 30)
+        _, out, _ = await sundog(three, "log", "--host", owner.name, "--advice")
+        assert out.count("the last line") == out.count("resets itself: root_disk: no answer") == 1 and "to do:" in out
+        assert "was away" in (await sundog(three, "log", "--code", "GROUP-BACK"))[1]
+        incident = (await three.ask(op="incidents", group="web"))["incidents"][-1]
+        assert f"its last words: {owner.name} resets itself: root_disk" in incident["cause"]
+        assert "no incident" in (await three.ask(op="incidents", id="x"))["error"]
+        assert f"from {owner.name} to" in (await sundog(three, "timeline", "web"))[1]
+    play(tmp_path, 234, scene)
+
+
+def test_steps_of_a_host_with_another_clock_fit_into_their_phase():
+    move = Move("n1", "n2", "", (Phase(STARTED, "starts on n2", 100.0, 103.0),), 3.0)
+    foreign = [{"time": instant(at), "code": "GROUP-ONLINE", "node": "n2", "steps": {name: [2.0, 1.0]}}
+               for at, name in ((50, "earlier"), (105, "zpool data"))]
+    assert with_steps(move, foreign).phases[0].steps == (("zpool data", 101.0, 102.0),)
+    assert with_steps(move, foreign[:1]) == move
+
+
+def test_a_merged_log_ends_where_the_lines_of_one_host_would_be_missing():
+    answers = {host: {"ok": True, "entries": [{"time": time} for time in times]}
+               for host, times in (("busy", "567"), ("quiet", "18"))}
+    told = entries.of_cluster(answers, 10, 3)
+    assert [one["time"] for one in told["entries"]] == list("5678") and told["truncated"]

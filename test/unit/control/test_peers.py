@@ -1,0 +1,33 @@
+"""Coordinators ask each other over sealed connections."""
+import pytest
+
+from sundog import peers
+from sundog.config.sections.paths import seats
+from sundog.control.client import Refused
+from unit.daemon.test_three import play
+
+STATUS = {"op": "status"}
+
+
+def test_a_coordinator_asks_the_others_and_is_told_why_one_does_not_answer(tmp_path):
+    async def scene(cluster):
+        await cluster.until(lambda: cluster.owner() == "n1", 30)
+        own = cluster["n1"].run.daemon.peers
+        answers = await own.ask_all(STATUS, within_s=30)
+        assert {node: one["status"]["node"] for node, one in answers.items()} == {"n2": "n2", "n3": "n3"}
+        assert (await own.ask_any(STATUS, lambda one: one["status"]["node"] == "n3", 30))[0] == "n3"
+        with pytest.raises(Refused, match="n2: there is no group"):
+            await own.ask("n2", {"op": "explain", "group": "x"}, 30)
+        for local in ("permit", "watch"):
+            with pytest.raises(Refused, match="on the host itself"):
+                await own.ask("n2", {"op": local, "group": "web"}, 30)
+        with pytest.raises(peers.Unreachable, match="another key"):
+            await peers.Peers(own.cluster, "n1", bytes(32)).ask("n2", STATUS, 30)
+
+        cluster["n2"].run.daemon.settlement.server.requests = None
+        await cluster["n3"].kill()
+        answers = await own.ask_all(STATUS, within_s=30)
+        assert [(one["unreachable"], one["older"]) for one in answers.values()] == [(True, True), (True, False)]
+        dead_link_first = [seats(own.cluster(), node)["public"] for node in ("n3", "n1")]
+        assert (await peers.exchange("n1", dead_link_first, cluster["n1"].run.key, STATUS, 30))["ok"]
+    play(tmp_path, 230, scene)

@@ -1,0 +1,169 @@
+"""Who may do what: the rules, and the control socket that keeps them."""
+import json
+import socket
+from contextlib import ExitStack
+from types import SimpleNamespace
+
+import pytest
+
+from sundog.config.model import Rules
+from sundog.control import client
+from sundog.control.operations import COMMAND, MANAGE, OPERATIONS, READ, ROOT, TEXT, Operation
+from sundog.control.rights import Denied, Rights, check, rights_of
+from sundog.daemon import control
+from sundog.solaris import rbac
+from sundog.solaris.run import Done
+from unit.control.desk import UIDS, coordinator, users
+
+ZONES = {"web": ["web1"], "web2": [], "pair": ["a", "b"]}
+ANN, OPERATOR = Rights(groups=frozenset({"web"})), Rights(True, True)
+
+
+@pytest.mark.parametrize(("held", "rights"), [
+    ("solaris.*", Rights(True, True, True)), ("solaris.sundog.configure", Rights(True, True, True)),
+    ("solaris.smf.manage.sundog", OPERATOR), ("solaris.smf.manage.*", OPERATOR), ("solaris.sundog.read", Rights(True)),
+    ("solaris.smf.manage.sundog/web", ANN), ("solaris.zone.manage/web1", ANN), ("solaris.zone.*/web1", ANN),
+    ("solaris.zone.manage/a", Rights()), ("solaris.zone.login/web1", Rights()),
+    ("solaris.smf.manage.sundog/", Rights()),
+    ("solaris.sundog.configure/web", Rights()), ("solaris.*.read", Rights())])
+def test_authorisations_give_rights(held, rights):
+    assert rights_of([held], ZONES) == rights
+
+
+@pytest.mark.parametrize(("rights", "asked"), [
+    (ANN, "stop-cluster"), (ANN, "move-anyway"), (ANN, "accept"), (Rights(True), "move"),
+    (OPERATOR, "apply"), (OPERATOR, "fence-confirm"), (OPERATOR, "of-a-later-version")])
+def test_a_request_takes_the_right_of_what_it_does_whatever_group_it_names(rights, asked):
+    with pytest.raises(Denied):
+        check("ann", rights, "request", {"request": asked, "group": "web", "node": ""})
+
+
+@pytest.mark.parametrize("right", [READ, MANAGE])
+def test_a_new_operation_is_closed_to_the_administrator_of_a_group(monkeypatch, right):
+    monkeypatch.setitem(OPERATIONS, "new", Operation(COMMAND, right, {"group": TEXT}, ""))
+    check("bob", OPERATOR, "new", {"group": "web"})
+    with pytest.raises(Denied):
+        check("ann", ANN, "new", {"group": "web"})
+
+
+def test_what_methods_and_the_monitor_say_is_for_root_alone():
+    assert {one.right for one in OPERATIONS.values() if one.who != COMMAND} == {ROOT}
+    with pytest.raises(Denied, match="run it as root"):
+        check("bob", Rights(True, True, True), "permit", {"group": "web"})
+
+
+@pytest.fixture
+def shop(tmp_path, monkeypatch):
+    def connect(user):
+        monkeypatch.setattr(control, "peer_uid", lambda connection: {**UIDS, "root": 0}.get(user))
+        return client.Control(made.path)
+
+    with coordinator(tmp_path) as made:
+        made.held, made.called_by = users(monkeypatch), connect
+        yield made
+
+
+def test_the_journal_has_the_name_that_the_kernel_tells(shop):
+    ann = shop.called_by("ann")
+    ann.ask(op="request", request="move", group="web", by="root")
+    with pytest.raises(client.Refused, match="sundog allow ann payroll"):
+        ann.ask(op="request", request="move", group="payroll")
+    assert shop.requests == [("move", "web")]
+    assert shop.said() == ["ann asks: move web",
+                           "ann may not ask for 'move payroll', which takes solaris.smf.manage.sundog/payroll"]
+
+
+def test_the_administrator_of_a_group_sees_only_that(shop):
+    shop.becomes(later_field="payroll", maintenance=[{"what": what} for what in (
+        "the cluster", "node n1", "group web", "group payroll", "monitor payroll.db")])
+    for group in ("web", "payroll", ""):
+        shop.tell("NOTE", "notice", f"about {group or 'payroll'}", group)
+    ann = shop.called_by("ann")
+    status, watched, entries = ann.status(), next(ann.changes()), list(ann.log(10, False))
+    assert "payroll" not in json.dumps([status, watched, entries])
+    assert (list(watched["groups"]), len(status["maintenance"]), len(entries)) == (["web"], 3, 1)
+    with pytest.raises(client.Refused, match="sundog allow guest --read"):
+        shop.called_by("guest").status()
+
+
+@pytest.mark.parametrize(("rules", "refused", "accepted"), [
+    (Rules(together=("payroll",)), "move", "offline"), (Rules(together=("payroll",)), "online", "clear"),
+    (Rules(before=("payroll",)), "offline", "move")])
+def test_a_request_that_takes_other_groups_along_takes_the_rights_to_those(shop, rules, refused, accepted):
+    shop.cluster.groups["web"].rules, ann = rules, shop.called_by("ann")
+    with pytest.raises(client.Refused, match="sundog allow ann payroll"):
+        ann.request(refused, "web", "n2")
+    ann.request(accepted, "web", "n2")
+    shop.held["ann"] = [*shop.held["ann"], "solaris.smf.manage.sundog/payroll"]
+    ann.request(refused, "web", "n2")
+    assert shop.requests == [(accepted, "web"), (refused, "web")]
+
+
+def test_a_watch_ends_when_the_right_is_taken_away(shop):
+    changes = shop.called_by("reader").changes()
+    next(changes)
+    shop.held["reader"] = []
+    shop.becomes(version=13)
+    with pytest.raises(client.Refused, match="reader may not"):
+        next(changes)
+
+
+def test_only_the_console_is_believed_when_it_names_a_user(shop):
+    move = {"op": "request", "request": "move", "group": "web"}
+    shop.called_by("sundogui").ask(**move, as_user="ann", origin="10.0.0.7")
+    for user, request in (("reader", {**move, "as_user": "root"}), ("sundogui", move),
+                          ("sundogui", {**move, "as_user": ""}),
+                          ("sundogui", {"op": "permit", "group": "web", "as_user": "root"})):
+        with pytest.raises(client.Refused, match="may not|no user's name"):
+            shop.called_by(user).ask(**request)
+    assert (len(shop.requests), shop.said()[0]) == (1, "ann from 10.0.0.7 asks: move web")
+
+
+def test_a_user_s_connections_and_lines_are_limited_and_root_still_gets_in(shop):
+    with pytest.raises(client.Refused, match="may not send more than"):
+        shop.called_by("operator").ask(op="note", text="x" * 70_000)
+    reader = shop.called_by("reader")
+    with ExitStack() as stack:
+        for _ in range(control.MOST_OF_A_USER):
+            stack.enter_context(reader.open(op="watch")).next(30)
+        with pytest.raises(client.Refused, match="too many"):
+            reader.status()
+        assert shop.called_by("root").ask(op="note", text="x" * 700_000)["ok"]
+
+
+@pytest.mark.parametrize("words", [{"node": "x" * 999}, {"node": "\ud800"}, {"for_s": 10 ** 30}, {"for_s": -1}])
+def test_a_word_that_no_ledger_could_carry_does_not_reach_the_leader(shop, words):
+    with pytest.raises(client.Refused, match="longer than|too large"):
+        shop.called_by("operator").ask(op="maintain", request="suspend", reason="x", **words)
+    assert shop.requests == []
+
+
+def test_a_defect_in_a_user_s_request_does_not_end_the_daemon(shop):
+    with pytest.raises(client.Refused, match="'links' of reader has failed: NotImplementedError"):
+        shop.called_by("reader").links()
+
+
+def test_a_watcher_that_leaves_without_reading_does_not_end_the_daemon(shop):
+    reader = shop.called_by("reader")
+    with socket.socket(socket.AF_UNIX) as hasty:
+        hasty.connect(shop.path)
+        hasty.sendall(b'{"op": "watch"}\n')
+        hasty.recv(1)
+    assert reader.status()
+
+
+def test_a_caller_of_another_zone_is_nobody(shop):
+    def libc(zone):
+        return SimpleNamespace(getpeerucred=lambda *_: 0, ucred_geteuid=lambda _: 0, ucred_getzoneid=lambda _: zone,
+                               getzoneid=lambda: 0, ucred_free=lambda _: None)
+    assert (rbac.ucred_uid(libc(0), 3), rbac.ucred_uid(libc(4), 3)) == (0, None)
+    with pytest.raises(client.Refused, match="its own zone"):
+        shop.called_by("of a zone").status()
+
+
+def test_an_authorisation_is_added_to_those_that_a_role_has(tmp_path):
+    (tmp_path / "attr").write_text("#dba::::auths=x.y\ndba::::type=role;auths=a.b,\\\nc.d;profiles=All\n")
+    ran = []
+    rbac.assign(lambda argv, **_: ran.append(argv) or Done((), 0, "", "", False, 0), "dba", ["e.f"], False,
+                str(tmp_path / "attr"))
+    assert ran == [["/usr/sbin/rolemod", "-A", "a.b,c.d,e.f", "dba"]]

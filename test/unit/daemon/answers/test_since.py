@@ -1,0 +1,43 @@
+"""Since when a group is as it is: over a daemon's restart too, and whatever stands in the file."""
+from pathlib import Path
+
+import pytest
+
+from sundog.core.ledger.ledger import GroupEntry
+from sundog.daemon.answers import since
+from sundog.daemon.answers.since import Since
+
+ONLINE = GroupEntry("online", "n1", 4, why="chosen")
+
+
+def test_a_state_and_its_reason_age_apart(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    clock = iter(["one", "two", "three"])
+    monkeypatch.setattr(since.time, "strftime", lambda *_: next(clock))
+    told = Since(str(tmp_path / "since"))
+    assert told.told(0, "web")["since"] is None
+    told.follow(10, {"web": ONLINE})
+    told.follow(20, {"web": GroupEntry("online", "n1", 4, why="db does not answer")})
+    assert told.told(25, "web") == {"since_s": 15, "since": "one", "why_since": "two"}
+    told.follow(30, {"web": GroupEntry("stopping", "n1", 4, why="db does not answer")})
+    assert told.told(31, "web") == {"since_s": 1, "since": "three", "why_since": "three"}
+
+
+def test_the_next_run_of_the_daemon_goes_on_with_it(tmp_path: Path) -> None:
+    Since(str(tmp_path / "since")).follow(10, {"web": ONLINE})
+    later = Since(str(tmp_path / "since"))
+    later.follow(100, {"web": ONLINE})
+    assert later.told(110, "web")["since_s"] == 100
+
+
+@pytest.mark.parametrize("text", ["", "[]", "{", '{"web": 5}', '{"web": ["a", "b", "c", "d", "e"]}', "\x00"])
+def test_a_file_that_is_none_of_ours_is_as_none(text: str, tmp_path: Path) -> None:
+    (tmp_path / "since").write_text(text)
+    told = Since(str(tmp_path / "since"))
+    told.follow(10, {"web": ONLINE})
+    assert told.told(11, "web")["since_s"] == 1
+
+
+def test_a_file_that_cannot_be_written_costs_nothing_else(tmp_path: Path) -> None:
+    told = Since(str(tmp_path / "nowhere" / "since"))
+    told.follow(10, {"web": ONLINE})
+    assert told.told(11, "web")["since_s"] == 1

@@ -1,0 +1,180 @@
+"""diff, apply, rollback, export, preflight and the group commands, typed against three whole daemons."""
+import asyncio
+import json
+
+import pytest
+
+from sundog.cli.main import run
+from sundog.daemon.changes import preflight, restart
+from sundog.daemon.settings.bundle import NotKept
+from sundog.errors import SundogError
+from unit.daemon import test_three
+from unit.daemon.test_three import Task, three
+
+MORE = """  web2:
+    nodes: [n2, n1]
+    resources:
+      app: {type: task, start: second}
+"""
+
+
+class Operator:
+    def __init__(self, cluster, capsys):
+        self.cluster, self.capsys = cluster, capsys
+
+    async def types(self, *words, on="n3"):
+        self.capsys.readouterr()
+        status = await asyncio.to_thread(run, ["--control", self.cluster[on].smf.control, *map(str, words)])
+        return status, "".join(self.capsys.readouterr())
+
+    async def reads(self, *words, on="n3"):
+        return json.loads((await self.types(*words, "--json", on=on))[1].splitlines()[0])
+
+    def file(self, text):
+        path = self.cluster.tmp_path / "new.yaml"
+        path.write_text(text)
+        return path
+
+    async def settled(self, version):
+        def has(run):
+            ledger = run.node.ledger
+            return ledger.format > 1 and run.daemon.settlement.version == version and len(ledger.members) == 3 \
+                and [one.state for one in ledger.groups.values()].count("online") == len(run.node.cluster.groups)
+        await self.cluster.until(lambda: all(has(one.run) for one in self.cluster.machines), 60)
+
+
+@pytest.fixture
+def play(tmp_path, capsys, monkeypatch):
+    monkeypatch.setattr(test_three, "SOURCE", test_three.SOURCE.replace("timeout: 1s", "timeout: 3s")
+                        + MORE.replace("{", "{{").replace("}", "}}"))
+    monkeypatch.setattr("sundog.resource.parameters", lambda: {"task": Task})
+
+    async def played(net, scene):
+        async with three(tmp_path, net) as cluster:
+            operator = Operator(cluster, capsys)
+            await operator.settled(1)
+            await scene(cluster, operator)
+    return lambda net, scene: asyncio.run(played(net, scene))
+
+
+def test_a_group_restarts_only_with_consent_and_where_it_ran(play, monkeypatch):
+    async def scene(cluster, ann):
+        assert (await ann.types("group", "move", "web", "--node", "n2"))[0] == 0
+        file = ann.file(cluster.text("/bin/other"))
+        told = await ann.reads("diff", file)
+        (web,) = told["groups"]
+        assert (web["action"], web["node"], web["why"]) == ("restart", "n2", "app changes") and web["seconds"] > 0
+        assert [one["checked"] for one in told["hosts"].values()] == [True] * 3
+        status, text = await ann.types("apply", file)
+        assert status == 1 and "--yes" in text
+        answers = [True, False]
+        monkeypatch.setattr("sys.stdin.isatty", lambda: True, raising=False)
+        monkeypatch.setattr("click.confirm", lambda question, err: answers.pop())
+        assert (await ann.types("apply", file))[0] == 1 and cluster.entry("n3").epoch == 2
+        assert (await ann.types("apply", file))[0] == 0
+        assert (cluster.owner(), cluster.entry("n3").epoch) == ("n2", 3)
+        await ann.settled(2)
+        (cluster.tmp_path / "n1/var/configurations/1").write_text("{damaged")
+        assert (await ann.reads("rollback", "--yes", on="n1"))["restored"] == 1
+        await ann.settled(3)
+        assert (cluster.tmp_path / "n2/etc/cluster.yaml").read_text() == cluster.text()
+        assert "3 (in force)" in (await ann.types("rollback", "--list"))[1]
+        assert "no host has configuration 9" in (await ann.reads("rollback", 9))["error"]
+    play(170, scene)
+
+
+def test_no_change_undoes_another_unasked(play):
+    async def scene(cluster, ann):
+        files = [cluster.tmp_path / name / "cluster.yaml" for name in ("ann", "bob")]
+        for file in files:
+            assert (await ann.types("export", file.parent))[0] == 0
+            file.write_bytes(b"\xef\xbb\xbf" + f"{file.read_text()}# {file}\n".replace("\n", "\r\n").encode())
+        assert "exists" in (await ann.reads("export", files[0].parent))["error"]
+        assert (await ann.reads("apply", files[0]))["version"] == 2
+        assert "based on configuration 1, but 2" in (await ann.reads("apply", files[1], "--yes"))["error"]
+        files[0].write_bytes(files[0].read_bytes() + b"# again\n")
+        assert (await ann.reads("apply", files[0]))["version"] == 3
+        assert (await ann.reads("apply", files[1], "--base", 3))["version"] == 4
+        await ann.settled(4)
+        answers = await asyncio.gather(*(cluster[node].ask(op="apply", source=f"{cluster.text()}# {number}\n",
+                                                           base_version=4)
+                                         for number, node in enumerate(("n1", "n1", "n2", "n3"))))
+        assert [one["ok"] for one in answers].count(True) == 1
+    play(172, scene)
+
+
+def test_a_change_that_fails_leaves_every_group_running(play, monkeypatch):
+    def full(bundle):
+        raise NotKept("no space left")
+
+    async def scene(cluster, ann):
+        file, owner = ann.file(cluster.text("/bin/other").replace("second", "third")), cluster["n1"].smf
+        owner.dry_start = lambda *_: {"web": ["app: no such user"], "web2": ["app: no such program"]}
+        told = await ann.reads("apply", file, "--yes")
+        assert told["error"] == "n1: group web: app: no such user" and cluster.entry("n3").epoch == 1
+        assert told["diff"]["hosts"]["n1"]["warnings"] == ["group web2: app: no such program"]
+        cluster["n3"].run.shelf.put = full
+        assert (await ann.reads("apply", file, "--yes", "--no-check"))["error"] == "no space left"
+        assert (cluster.owner(), cluster.owner("web2")) == ("n1", "n2")
+        await ann.settled(1)
+        monkeypatch.setattr(restart, "_LASTS", 1)
+        owner.holders = lambda *_: ["process 312 (sh)"]
+        assert "process 312" in (await ann.reads("apply", file, "--yes", "--no-check"))["error"]
+        await ann.settled(1)
+    play(174, scene)
+
+
+def test_a_rollback_brings_back_a_group_that_the_change_has_broken_everywhere(play, monkeypatch):
+    def refuse(fmris):
+        raise SundogError("it does not start")
+
+    async def scene(cluster, ann):
+        monkeypatch.setattr(restart, "_LASTS", 1)
+        for machine in cluster.machines:
+            machine.smf.enable, machine.smf.stop_directly = refuse, lambda *_: None
+        told = await ann.reads("apply", ann.file(cluster.text("/bin/broken")), "--yes")
+        assert not told["ok"] and told["version"] == 2 and list(told["failed"]) == ["web"]
+        await cluster.until(lambda: len(cluster.entry("n3").failures) == 3 and cluster.entry("n3").state == "offline",
+                            30)
+        for machine in cluster.machines:
+            del machine.smf.enable
+        assert (await ann.reads("rollback", "--dry-run"))["groups"][0]["action"] == "start"
+        assert (await ann.reads("rollback"))["ok"]
+        await ann.settled(3)
+    play(168, scene)
+
+
+def test_several_groups_and_patterns(play):
+    async def scene(cluster, ann):
+        assert (await ann.reads("group", "offline", "web", "db*"))["error"] == "no group matches db*"
+        cluster["n1"].smf.holders = lambda *_: ["process 312 (sh)"]
+        status, text = await ann.types("group", "move", "web*", "-n", "--node", "n3")
+        assert status == 1 and "web would move from n1 to n3" in text and "held up: process 312 (sh)" in text
+        assert "web2 would stay as it is" in text and cluster.owner() == "n1"
+        del cluster["n1"].smf.holders
+        told = await ann.reads("group", "move", "web2", "web", "--node", "n3")
+        assert [one["ok"] for one in told["groups"]] == [False, True] and cluster.owner() == "n3"
+        assert (await ann.types("group", "offline", "web*", "web"))[0] == 0
+        assert (cluster.owner(), cluster.owner("web2")) == ("", "")
+        assert (await ann.types("group", "online", "*", "--node", "n2"))[0] == 0
+        assert (cluster.owner(), cluster.owner("web2")) == ("n2", "n2")
+    play(176, scene)
+
+
+def test_preflight_on_request_and_at_night(play, monkeypatch):
+    monkeypatch.setattr(preflight, "_LOOK_S", 0.05)
+    monkeypatch.setattr(preflight, "night_of", lambda *_: 1)
+
+    async def scene(cluster, ann):
+        assert "3 of 3 standbys are ready" in (await ann.types("preflight"))[1]
+        cluster["n2"].smf.dry_start = lambda *_: {"web": ["app: no such user"]}
+        del cluster["n3"].smf.now["svc:/system/sundog/group:web"]
+        told = await ann.reads("preflight", "web")
+        assert not told["ok"] and [one["state"] for one in told["preflight"]] == ["active", "unfit", "unfit"]
+        journal = cluster["n2"].run.journal
+        assert "PREFLIGHT" not in str(journal.last(100))
+        monkeypatch.setattr(preflight, "night_of", lambda *_: 2)
+        await cluster.until(lambda: "could not come to n2: app: no such user" in str(journal.last(100)), 30)
+        await cluster["n3"].kill()
+        assert (await ann.reads("preflight", "--node", "n3", on="n1"))["preflight"][0]["state"] == "unknown"
+    play(178, scene)

@@ -1,0 +1,366 @@
+"""Orders carried out through an SMF of the test's own: a real thread pool, real time, states in memory."""
+import asyncio
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Tuple
+
+import pytest
+
+from sundog.config.model import Cluster, Group, NodeSpec, Resource
+from sundog.core.ledger.effects import Activate, Deactivate, Permit
+from sundog.core.ledger.events import Activated, Deactivated, OperatorDisabled
+from sundog.daemon.groups import execute, stopping
+from sundog.daemon.groups.execute import Execution, Smf
+from sundog.daemon.groups.track import Seen
+from sundog.errors import SundogError
+from sundog.resource.exec import CommandAbsent, CommandRefused, CommandStatus
+from sundog.solaris.run import CommandMissing, CommandNotRun
+
+
+class Nothing(NamedTuple):
+    pass
+
+
+WEB = Group("web", ("n1",), (Resource("data", "zpool", (), Nothing()),
+                             Resource("ip", "floating-ip", ("data",), Nothing())))
+SHOP = Cluster("shop", "", {"n1": NodeSpec("n1", ())}, {}, {"web": WEB})
+DATA, IP, GROUP = (*(one.instance("web") for one in WEB.resources), WEB.instance)
+SEVERAL = {name: replace(WEB, name=name) for name in ("a", "b", "c", "d")}
+ORDER = Activate("web", Permit("web", "n1", 4, False, "first start"))
+
+
+class Table(Smf):
+    """States in memory; `obeys` False: what is enabled or disabled does not change them by itself."""
+
+    def __init__(self) -> None:
+        self.now: Dict[str, Seen] = {fmri: Seen("disabled", False) for fmri in (DATA, IP, GROUP)}
+        self.calls: List[Tuple[str, Tuple[str, ...]]] = []
+        self.refusal = ""
+        self.obeys = True
+        self.going_down = False
+        self.wondered = 0
+
+    def set(self, state: str, *fmris: str) -> None:
+        for fmri in fmris or self.now:
+            self.now[fmri] = Seen(state.rstrip("*"), state.endswith("*"))
+
+    def states(self) -> Mapping[str, Seen]:
+        self.calls.append(("svcs", ()))
+        return dict(self.now)
+
+    def _change(self, what: str, state: str, fmris: Tuple[str, ...]) -> None:
+        self.calls.append((what, fmris))
+        if self.refusal:
+            raise SundogError(self.refusal)
+        if self.obeys:
+            self.set(state, *fmris)
+
+    def enable(self, fmris: Tuple[str, ...]) -> None:
+        self._change("enable", "online", fmris)
+
+    def coordinator_disabled(self) -> bool:
+        self.wondered += 1
+        return self.going_down
+
+    def disable(self, fmris: Tuple[str, ...], lasting: bool) -> None:
+        self._change("disable for good" if lasting else "disable", "disabled", fmris)
+
+
+class Stage:
+    def __init__(self, cluster: Cluster) -> None:
+        self.smf = Table()
+        self.events: "asyncio.Queue[Any]" = asyncio.Queue()
+        self.swept: List[Tuple[str, str]] = []
+        self.pool = ThreadPoolExecutor(2)
+        self.execution = Execution(asyncio.get_running_loop(), self.pool, self.smf, cluster, self.events.put_nowait,
+                                   lambda *args, **named: None, lambda group, name: self.swept.append((group, name)))
+
+    def ordered(self) -> List[Tuple[str, Tuple[str, ...]]]:
+        """What svcadm was told, in order."""
+        return [call for call in self.smf.calls if call[0] != "svcs"]
+
+    async def next(self) -> Any:
+        return await asyncio.wait_for(self.events.get(), 5)
+
+    async def up(self) -> None:
+        await self.execution.adopt({})
+        self.execution.activate(ORDER)
+        while self.smf.now[GROUP].state != "online":
+            await asyncio.sleep(0)
+        self.execution.outcome(GROUP, "web", "start", True, "")
+        assert await self.next() == Activated("web", 4, True)
+
+
+def play(scene: Callable[[Stage], Any], cluster: Cluster = SHOP) -> None:
+    async def run() -> None:
+        stage = Stage(cluster)
+        try:
+            await asyncio.wait_for(scene(stage), 15)
+        finally:
+            stage.execution.close()
+            stage.pool.shutdown()
+    asyncio.run(run())
+
+
+def test_activating_is_one_enable_of_all_instances_and_ends_with_the_groups_own_outcome():
+    async def scene(stage: Stage) -> None:
+        await stage.up()
+        assert stage.ordered() == [("enable", (DATA, IP, GROUP))]
+    play(scene)
+
+
+def test_stopping_is_one_disable_and_the_last_outcome_has_it_looked_at(monkeypatch):
+    monkeypatch.setattr(execute, "LOOK_EACH_S", 3600.0)
+    monkeypatch.setattr(execute, "_STOPPING_STEPS_S", (3600.0,))
+
+    async def scene(stage: Stage) -> None:
+        await stage.up()
+        stage.smf.obeys = False
+        stage.execution.deactivate(Deactivate("web", 4, "moved"))
+        while ("disable", (DATA, IP, GROUP)) not in stage.smf.calls:
+            await asyncio.sleep(0)
+        stage.smf.set("disabled")
+        stage.execution.outcome(DATA, "web", "stop", True, "")
+        assert await stage.next() == Deactivated("web", 4, True)
+    play(scene)
+
+
+def test_a_look_begun_before_the_disable_does_not_end_the_stop():
+    async def scene(stage: Stage) -> None:
+        await stage.execution.adopt({})
+        stage.smf.obeys = False
+        stage.execution.activate(ORDER)
+        stage.execution.deactivate(Deactivate("web", 4, "moved"))
+        stage.execution._seen(stage.execution.loop.time(), {})
+        assert stage.events.empty()
+        assert await stage.next() == Deactivated("web", 4, True)
+        assert [what for what, _ in stage.ordered()] == ["enable", "disable"]
+    play(scene)
+
+
+def test_an_enable_that_is_refused_ends_the_activation_with_the_reason():
+    async def scene(stage: Stage) -> None:
+        await stage.execution.adopt({})
+        stage.smf.refusal = "svcadm: Permission denied."
+        stage.execution.activate(ORDER)
+        assert await stage.next() == Activated("web", 4, False, "svcadm: Permission denied.")
+    play(scene)
+
+
+@pytest.mark.parametrize(("failures", "patience_s", "ok"), [(1, 30.0, True), (4, 30.0, True), (99, 0.2, False)])
+def test_a_disable_that_fails_is_ordered_again_for_long_before_the_group_counts_as_not_stopping(
+        failures: int, patience_s: float, ok: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    """SMF's SIGTERM to the coordinator ends its svcadm too, and a process table may be full: no reason for a reset."""
+    monkeypatch.setattr(stopping, "REFUSED_S", patience_s)
+
+    async def scene(stage: Stage) -> None:
+        await stage.up()
+        real, said = stage.smf.disable, ["svcadm failed with status -15"] * failures
+
+        def disable(fmris: Tuple[str, ...], lasting: bool) -> None:
+            if said:
+                raise SundogError(said.pop())
+            real(fmris, lasting)
+        stage.smf.disable = disable                                                 # type: ignore[method-assign]
+        stage.execution.deactivate(Deactivate("web", 4, "moved"))
+        assert await stage.next() == Deactivated("web", 4, ok, "" if ok else "svcadm failed with status -15")
+    play(scene)
+
+
+def test_a_direct_stop_for_which_there_is_no_process_is_tried_again() -> None:
+    """A start has failed, and SMF has given it up: the stop is the daemon's."""
+    async def scene(stage: Stage) -> None:
+        await stage.execution.adopt({})
+        full = [CommandNotRun("zpool cannot be run: Resource temporarily unavailable")]
+
+        def sweep(group: str, resource: str) -> None:
+            if full:
+                raise full.pop()
+        stage.execution.sweep = sweep
+        await stage.execution._stopped_directly("web", "data")
+        stage.execution.sweep = lambda group, resource: (_ for _ in ()).throw(CommandMissing("no zpool"))
+        with pytest.raises(CommandMissing):
+            await stage.execution._stopped_directly("web", "data")
+    play(scene)
+
+
+def test_a_start_that_waits_for_its_instances_may_be_left_to_another_node() -> None:
+    async def scene(stage: Stage) -> None:
+        await stage.execution.adopt({})
+        stage.execution.hold(["web"])
+        stage.execution.activate(ORDER)
+        stage.execution.refuse_held("no space")
+        assert await stage.next() == Activated("web", 4, False, "no space")
+        stage.execution.deactivate(Deactivate("web", 4, "it has failed"))
+        assert await stage.next() == Deactivated("web", 4, True)
+        assert stage.ordered() == []
+    play(scene)
+
+
+def test_a_group_that_an_operator_disables_is_not_left_to_the_regular_look(monkeypatch):
+    monkeypatch.setattr(execute, "LOOK_EACH_S", 3600.0)
+
+    async def scene(stage: Stage) -> None:
+        await stage.up()
+        stage.smf.set("disabled", GROUP)
+        stage.execution.outcome(GROUP, "web", "stop", True, "")
+        assert await stage.next() == OperatorDisabled("web")
+    play(scene)
+
+
+def test_a_host_that_goes_down_disables_its_groups_and_that_is_no_operators_word():
+    async def scene(stage: Stage) -> None:
+        await stage.up()
+        stage.smf.going_down = True
+        stage.smf.set("disabled")
+        stage.execution.outcome(GROUP, "web", "stop", True, "")
+        while stage.smf.wondered < 2:
+            await asyncio.sleep(0)                      # it is looked at again and again
+        stage.execution.deactivate(Deactivate("web", 4, "moved to n2"))
+        assert await stage.next() == Deactivated("web", 4, True)
+    play(scene)
+
+
+def test_what_a_failed_start_left_is_stopped_directly():
+    async def scene(stage: Stage) -> None:
+        await stage.execution.adopt({})
+        stage.execution.activate(ORDER)
+        stage.execution.outcome(IP, "web", "start", False, "address in use")
+        stage.execution.deactivate(Deactivate("web", 4, "the start failed"))
+        assert await stage.next() == Deactivated("web", 4, True)
+        assert stage.swept == [("web", "ip"), ("web", "data")]
+    play(scene)
+
+
+def test_stopping_everything_returns_when_nothing_is_left():
+    async def scene(stage: Stage) -> None:
+        await stage.up()
+        await stage.execution.stop_all()
+        assert stage.execution.active() == ()
+        assert all(seen.state == "disabled" for seen in stage.smf.now.values())
+    play(scene)
+
+
+def test_a_start_that_is_held_begins_when_it_is_let_go_with_the_instances_of_then():
+    async def scene(stage: Stage) -> None:
+        await stage.execution.adopt({})
+        stage.execution.hold(("web",))
+        stage.execution.activate(ORDER)
+        stage.execution.reconfigure(replace(SHOP, groups={"web": replace(WEB, resources=WEB.resources[:1])}))
+        assert not stage.ordered()
+        stage.execution.hold()
+        while stage.smf.now[GROUP].state != "online":
+            await asyncio.sleep(0)
+        assert stage.ordered() == [("enable", (DATA, GROUP))]
+    play(scene)
+
+
+def test_a_start_that_is_taken_back_while_it_is_held_is_stopped_and_never_begins():
+    async def scene(stage: Stage) -> None:
+        await stage.execution.adopt({})
+        stage.execution.hold(("web",))
+        stage.execution.activate(ORDER)
+        stage.execution.deactivate(Deactivate("web", 4, "an operator took it offline"))
+        assert await stage.next() == Deactivated("web", 4, True)
+        stage.execution.hold()
+        assert not stage.ordered()
+    play(scene)
+
+
+def test_what_the_ledger_has_here_is_stopped_with_the_rest_though_all_of_it_is_disabled():
+    """A failed start may have left it: SMF has stopped nothing."""
+    async def scene(stage: Stage) -> None:
+        assert await stage.execution.adopt({"web": "partial"}) == {"web": "partial"}
+        await stage.execution.stop_all()
+        assert stage.swept == [("web", "ip"), ("web", "data")]
+    play(scene)
+
+
+def test_what_the_first_ledger_says_of_here_is_stopped_with_the_rest_too():
+    """The vote file was lost: when the daemon began, nobody could tell."""
+    async def scene(stage: Stage) -> None:
+        assert await stage.execution.adopt({}) == {}
+        stage.execution.learned({"web": "stop-failed"})
+        assert stage.execution.active() == ("web",)
+        await stage.execution.stop_all()
+        assert stage.swept == [("web", "ip"), ("web", "data")]
+    play(scene)
+
+
+def test_an_enable_that_fails_after_the_stop_was_ordered_is_no_failed_stop():
+    async def scene(stage: Stage) -> None:
+        gate = threading.Event()
+
+        def hangs(fmris: Tuple[str, ...]) -> None:
+            gate.wait(5)
+            raise SundogError("'svcadm enable' did not end within 60 s")
+        stage.smf.enable = hangs                                                    # type: ignore[method-assign]
+        await stage.execution.adopt({})
+        stage.execution.activate(ORDER)
+        stage.execution.deactivate(Deactivate("web", 4, "moved"))
+        gate.set()
+        assert await stage.next() == Deactivated("web", 4, True)
+    play(scene)
+
+
+def test_sweeps_that_hang_keep_no_other_group_from_starting():
+    async def scene(stage: Stage) -> None:
+        hangs, begun = threading.Event(), threading.Semaphore(0)
+
+        def sweep(group: str, name: str) -> None:
+            begun.release()
+            hangs.wait(10)
+        stage.execution.sweep = sweep
+        await stage.execution.adopt(dict.fromkeys(SEVERAL, "partial"))
+        for name in SEVERAL:
+            stage.execution.deactivate(Deactivate(name, 0, "it failed"))
+        for _ in SEVERAL:
+            await asyncio.get_running_loop().run_in_executor(None, begun.acquire)
+        stage.execution.activate(ORDER)
+        while stage.smf.now[GROUP].state != "online":
+            await asyncio.sleep(0.01)
+        hangs.set()
+    play(scene, replace(SHOP, groups={"web": WEB, **SEVERAL}))
+
+
+COMMAND = replace(WEB, resources=(WEB.resources[0], Resource("app", "exec", ("data",), Nothing())))
+APP = COMMAND.resources[1].instance("web")
+
+
+def stopped(error: SundogError, started: str = "") -> bool:
+    """Does the group count as stopped where the stop of its command ends so? `started`: what its start said."""
+    said = []
+
+    async def scene(stage: Stage) -> None:
+        def sweep(group: str, name: str) -> None:
+            if name == "app":
+                raise error
+        stage.execution.sweep = sweep
+        await stage.execution.adopt({"web": "partial"})
+        if started:
+            stage.execution.outcome(APP, "web", "start", False, started)
+        stage.execution.deactivate(Deactivate("web", 0, "it has failed"))
+        said.append((await stage.next()).ok)
+    play(scene, replace(SHOP, groups={"web": COMMAND}))
+    return said[0]
+
+
+def test_the_stop_of_a_command_that_never_started_may_fail():
+    """What it would stop, and the command itself, may lie on a pool that was never imported."""
+    assert stopped(CommandAbsent("stop command '/tank/stop' failed with status 127"))
+    assert stopped(CommandRefused("stop command 'pg_ctl stop -D /tank/pg' failed with status 1"))
+
+
+@pytest.mark.parametrize("error", [
+    CommandStatus("stop command '/opt/app/stop' was ended by signal 15"),
+    CommandStatus("stop command '/opt/app/stop' did not come back within 60 s"),
+    SundogError("app cannot be stopped: Resource temporarily unavailable")])
+def test_but_not_one_that_was_never_run_or_did_not_end_by_itself(error):
+    assert not stopped(error)
+
+
+def test_a_command_whose_start_has_failed_may_have_gone_with_its_pool_and_nothing_else_excuses_it():
+    """Otherwise a command on a pool that fails to start resets one host after another."""
+    assert stopped(CommandAbsent("stop command '/tank/stop' failed with status 127"), "failed with status 1")
+    assert not stopped(CommandRefused("stop command '/tank/stop' failed with status 1"), "failed with status 1")

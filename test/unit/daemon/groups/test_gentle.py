@@ -1,0 +1,192 @@
+"""Restarts and gentle stops as they are ordered of SMF, and what is asked of the host before and meanwhile."""
+import threading
+from dataclasses import replace
+from typing import Any, Callable, Dict, List, Tuple
+
+import pytest
+
+from sundog.config.model import Group, Steps
+from sundog.core.ledger import whys
+from sundog.core.ledger.effects import Deactivate, Restart
+from sundog.core.ledger.events import Deactivated, Restarted
+from sundog.daemon.answers.progress import under_way
+from sundog.daemon.groups import attend, execute
+from sundog.errors import SundogError
+from unit.daemon.groups.test_execute import DATA, GROUP, IP, SHOP, WEB, Stage, play
+
+RESTART = Restart("web", 4, "data", "data does not answer")
+GENTLE = Deactivate("web", 4, "an operator moves it to n2", gentle=True)
+ANN = "process 312 (sh) of ann sits in /tank"
+
+
+@pytest.fixture(autouse=True)
+def soon(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(execute, "LOOK_EACH_S", 0.05)
+    monkeypatch.setattr(attend, "FIRST_S", 0.05)
+    monkeypatch.setattr(attend, "EACH_S", 0.05)
+
+
+def test_a_restart_is_one_disable_and_one_enable_and_leaves_the_groups_own_instance_alone() -> None:
+    async def scene(stage: Stage) -> None:
+        await stage.up()
+        stage.execution.restart(RESTART)
+        assert await stage.next() == Restarted("web", 4, "data", True)
+        assert stage.ordered()[1:] == [("disable", (DATA, IP)), ("enable", (DATA, IP))]
+    play(scene)
+
+
+def test_of_two_restarts_at_once_the_second_waits() -> None:
+    async def scene(stage: Stage) -> None:
+        await stage.up()
+        stage.execution.restart(RESTART)
+        stage.execution.restart(replace(RESTART, resource="ip"))
+        assert await stage.next() == Restarted("web", 4, "data", True)
+        assert await stage.next() == Restarted("web", 4, "ip", True)
+        assert [what for what, _ in stage.ordered()[1:]] == ["disable", "enable"] * 2
+    play(scene)
+
+
+@pytest.mark.parametrize("resource", ["data", "gone"])
+def test_what_does_not_run_here_is_not_restarted(resource: str) -> None:
+    async def scene(stage: Stage) -> None:
+        if resource == "gone":
+            await stage.up()
+        stage.execution.restart(replace(RESTART, resource=resource))
+        answer = await stage.next()
+        assert (type(answer), answer.ok) == (Restarted, False)
+    play(scene)
+
+
+def with_script(text: str, path: Any) -> Any:
+    path.write_text(text)
+    path.chmod(0o755)
+    steps = Steps(script=str(path))
+    return replace(SHOP, groups={"web": replace(WEB, resources=tuple(replace(one, steps=steps)
+                                                                     for one in WEB.resources))})
+
+
+def test_the_script_runs_before_the_restart_and_knows_why(tmp_path: Any) -> None:
+    async def scene(stage: Stage) -> None:
+        await stage.up()
+        stage.execution.restart(RESTART)
+        await stage.next()
+        assert (tmp_path / "said").read_text() == "restart web data data does not answer\n"
+    play(scene, with_script('#!/bin/sh\necho $SUNDOG_STEP $SUNDOG_GROUP $SUNDOG_RESOURCE $SUNDOG_REASON >'
+                            f'{tmp_path}/said\n', tmp_path / "script"))
+
+
+@pytest.mark.parametrize(("end", "step"), [("", "move"), (f"; it is stopped, {whys.FINAL}", "final")])
+def test_it_runs_before_an_ill_group_goes_too(end: str, step: str, tmp_path: Any) -> None:
+    async def scene(stage: Stage) -> None:
+        await stage.up()
+        stage.execution.deactivate(Deactivate("web", 4, whys.ill("n1", "data: no answer") + end))
+        assert await stage.next() == Deactivated("web", 4, True)
+        assert (tmp_path / "said").read_text() == f"{step} data\n"
+        await stage.up()
+        stage.execution.deactivate(Deactivate("web", 4, "an operator takes it offline"))
+        assert (await stage.next()).ok
+        assert (tmp_path / "said").read_text().count("\n") == 1
+    play(scene, with_script(f'#!/bin/sh\necho $SUNDOG_STEP $SUNDOG_RESOURCE >>{tmp_path}/said\n', tmp_path / "script"))
+
+
+@pytest.mark.parametrize("text", ["#!/bin/sh\necho no space; exit 3\n", "#!/nowhere\n"])
+def test_a_script_that_fails_is_told_and_stops_nothing(text: str, tmp_path: Any) -> None:
+    told: List[Tuple[Any, ...]] = []
+
+    async def scene(stage: Stage) -> None:
+        await stage.up()
+        stage.execution.tell = lambda *args, **named: told.append(args)
+        stage.execution.restart(RESTART)
+        assert (await stage.next()).ok
+    play(scene, with_script(text, tmp_path / "script"))
+    assert told[0][0] == "SCRIPT-FAILED"
+    assert "nowhere" in text or told[0][2].endswith("status 3 (it said: no space)")
+
+
+def holding(stage: Stage, answer: Callable[[str], List[str]]) -> None:
+    stage.smf.holders = lambda group, name: answer(name)                            # type: ignore[method-assign]
+
+
+def test_a_gentle_stop_that_somebody_holds_up_stops_nothing_and_names_him() -> None:
+    async def scene(stage: Stage) -> None:
+        await stage.up()
+        holding(stage, lambda name: [ANN] if name == "data" else [])
+        stage.execution.deactivate(GENTLE)
+        assert await stage.next() == Deactivated("web", 4, False, ANN, kept=True)
+        assert len(stage.ordered()) == 1
+        stage.execution.deactivate(replace(GENTLE, gentle=False))
+        assert await stage.next() == Deactivated("web", 4, True)
+    play(scene)
+
+
+@pytest.mark.parametrize("how", ["fails", "hangs"])
+def test_who_cannot_be_found_out_holds_nothing_up(how: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(attend, "ANSWER_WITHIN_S", 0.2)
+
+    async def scene(stage: Stage) -> None:
+        late = threading.Event()
+
+        def answer(name: str) -> List[str]:
+            if how == "fails":
+                raise SundogError("fuser did not end")
+            late.wait(10)
+            return [ANN]
+        await stage.up()
+        holding(stage, answer)
+        stage.execution.deactivate(GENTLE)
+        assert await stage.next() == Deactivated("web", 4, True)
+        late.set()
+    play(scene)
+
+
+def test_another_stop_does_not_wait_for_the_question() -> None:
+    async def scene(stage: Stage) -> None:
+        late = threading.Event()
+        await stage.up()
+        holding(stage, lambda name: [ANN] if late.wait(10) else [])
+        stage.execution.deactivate(GENTLE)
+        stage.execution.deactivate(replace(GENTLE, gentle=False))
+        assert await stage.next() == Deactivated("web", 4, True)
+        late.set()
+    play(scene)
+
+
+SUSPENDED = "pool tank is suspended"
+
+
+@pytest.mark.parametrize("gentle", [False, True])
+def test_a_group_on_a_suspended_pool_does_not_stop_and_that_is_known_at_once(gentle: bool) -> None:
+    async def scene(stage: Stage) -> None:
+        await stage.up()
+        stage.smf.lost = lambda group: SUSPENDED                                    # type: ignore[method-assign]
+        stage.smf.obeys = False
+        stage.execution.deactivate(replace(GENTLE, gentle=gentle))
+        assert await stage.next() == Deactivated("web", 4, False, SUSPENDED)
+        assert len(stage.ordered()) == (1 if gentle else 2)
+    play(scene)
+
+
+def test_what_a_stop_waits_for_is_known_while_it_lasts() -> None:
+    async def scene(stage: Stage) -> None:
+        await stage.up()
+        stage.smf.obeys = False
+        asked = threading.Event()
+
+        def lingering(group: Group) -> Dict[str, str]:
+            asked.set()
+            return {"ip": "process 313 (httpd)"}
+        stage.smf.lingering = lingering                                             # type: ignore[method-assign]
+        stage.execution.deactivate(replace(GENTLE, gentle=False))
+        stage.smf.set("online*", DATA, IP)
+        while not under_way(stage.execution, "web").get("waits_for", "").startswith("data is being exported"):
+            await execute.asyncio.sleep(0.01)
+        while "; process 313 (httpd) of ip not ended yet: killed at " not in \
+                under_way(stage.execution, "web")["waits_for"]:
+            await execute.asyncio.sleep(0.01)
+        stage.smf.set("maintenance", IP)
+        while "process 313" in under_way(stage.execution, "web")["waits_for"]:
+            await execute.asyncio.sleep(0.01)
+        stage.smf.set("disabled", DATA, IP, GROUP)
+        assert await stage.next() == Deactivated("web", 4, True)
+        assert under_way(stage.execution, "web") == {}
+    play(scene)

@@ -1,0 +1,85 @@
+"""What is said of a stop that has no end, or waits: the pool that is suspended, the processes that are left."""
+import os
+from typing import Any, List
+
+import pytest
+
+from sundog.config.model import Group, Resource
+from sundog.daemon.groups import obstacles
+from sundog.errors import SundogError
+from sundog.kinds import Condition, State
+from sundog.resource import exec as exec_type
+from sundog.resource import zpool
+from sundog.resource.parts import holding
+from sundog.solaris.host import Host
+from sundog.solaris.run import CommandFailed, CommandNotRun, Done
+from sundog.solaris.storage import users
+from unit import scripted
+
+APP = Resource("app", "exec", (), exec_type.Params(start="/opt/app/start"))
+DATA = Resource("data", "zpool", (), zpool.Params(pool="tank"))
+GROUP = Group("web", ("n1",), (DATA, APP))
+
+
+@pytest.mark.parametrize(("state", "lost"), [
+    (State(Condition.ONLINE, "DEGRADED"), False), (State(Condition.OFFLINE, "pool tank is not imported"), False),
+    (State(Condition.FAILED, "pool tank is SUSPENDED on this host", "reset"), True)])
+def test_only_a_pool_that_a_reset_alone_would_cure_makes_a_stop_hopeless(
+        state: State, lost: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(zpool, "probe", lambda *_: state)
+    assert obstacles.lost(Host(), GROUP) == ("data: pool tank is SUSPENDED on this host" if lost else "")
+
+
+def test_where_no_pool_answers_since_one_hangs_its_disks_are_asked(monkeypatch: pytest.MonkeyPatch) -> None:
+    def silent(host: Host, *_: Any) -> State:
+        raise CommandFailed(host.run(["/usr/sbin/zpool", "list"], timeout_s=60.0))
+    monkeypatch.setattr(zpool, "probe", silent)
+    monkeypatch.setattr(zpool, "second_look", lambda *_: State(Condition.FAILED, "its disks cannot be read", "reset"))
+    asked: List[float] = []
+
+    def run(argv: Any, *, timeout_s: float) -> Done:
+        asked.append(timeout_s)
+        return Done(tuple(argv), -9, "", "", True, timeout_s)
+    assert obstacles.lost(Host(run), GROUP) == "data: its disks cannot be read"
+    assert asked == [obstacles.ANSWER_S]
+
+
+def test_what_a_zone_has_mounted_of_a_pool_goes_with_the_zone() -> None:
+    """zonecfg's "add fs" of type lofs: mount(8) of the global zone lists it as well."""
+    mounts = ("/tank/www - /tank/zones/web1/root/www lofs - no rw,nodevices,zone=web1\n"
+              "/tank/www - /export/www lofs - no rw,devices\n")
+    host, _ = scripted.host(mount=(0, mounts, ""), svcprop=(0, "", ""))
+    assert holding.mounts(host, ["/tank"], "tank") == ["/tank/www is mounted on /export/www (lofs)"]
+
+
+def test_a_type_that_knows_nobody_who_could_hold_it_up_has_none(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(zpool, "holders", lambda host, params: [f"a shell sits in /{params.pool}"], raising=False)
+    assert obstacles.holders(Host(), GROUP, "data") == ["a shell sits in /tank"]
+    assert obstacles.holders(Host(), GROUP, "app") == []
+
+
+@pytest.mark.parametrize(("ps", "named"), [
+    ("{0} /usr/lib/httpd\n{1} sh\n", "processes {0} (httpd), {1} (sh)"), ("", "processes {0}, {1}"),
+    (None, "processes {0}, {1}")])
+def test_what_a_command_has_left_is_named_with_its_programs(ps: Any, named: str) -> None:
+    pids: List[int] = [os.getppid(), 1]
+
+    def run(argv: Any, **_: Any) -> Done:
+        if argv[0] == users.PS:
+            if ps is None:
+                raise CommandNotRun("no process")
+            return Done(tuple(argv), 0, ps.format(*pids), "", False, 0.0)
+        app = APP.instance("web")
+        method = scripted.contract(72, app, 4242).replace("aux:                   start", "aux:                   stop")
+        return Done(tuple(argv), 0, scripted.contract(71, app, *pids) + method, "", False, 0.0)
+    assert obstacles.lingering(Host(run), GROUP) == {"app": named.format(*pids)}
+
+
+def test_of_many_processes_some_are_named() -> None:
+    said = obstacles.named(Host(lambda *_, **__: Done((), 1, "", "", False, 0.0)), range(100, 110))
+    assert said == "processes 100, 101, 102, 103, 104 and 5 more"
+
+
+def test_a_host_that_cannot_tell_says_so() -> None:
+    with pytest.raises(SundogError):
+        obstacles.lingering(Host(lambda argv, **_: Done(tuple(argv), 1, "", "ctstat: no", False, 0.0)), GROUP)

@@ -1,0 +1,37 @@
+"""A host that could not take a group says so before it is needed: once, and not of a group that is just leaving it."""
+from typing import List, Tuple
+
+from sundog.daemon.groups.standby import Standby
+
+GROUPS = {"web": None, "db": None}
+
+
+def test_what_two_looks_have_found_is_told_once_and_so_is_its_end() -> None:
+    told: List[Tuple[str, ...]] = []
+    standby = Standby(lambda *said: told.append(said))
+    standby.found({"web": "pool tank is on no device"}, GROUPS)
+    standby.found({}, GROUPS)
+    assert told == []
+    for _ in range(3):
+        standby.found({"web": "pool tank is on no device"}, GROUPS)
+    assert told == [("STANDBY-UNFIT", "warning", "group web could not come to this host: pool tank is on no device",
+                     "web")]
+    standby.found({"db": "no"}, GROUPS)
+    assert told[1:] == [("STANDBY-FIT", "notice", "group web could come to this host again", "web")]
+
+
+def test_a_group_that_is_gone_is_not_fit_again() -> None:
+    told: List[Tuple[str, ...]] = []
+    standby = Standby(lambda *said: told.append(said))
+    for _ in range(2):
+        standby.found({"web": "no"}, GROUPS)
+    standby.found({}, {"db": None})
+    assert len(told) == 1
+
+
+def test_another_reason_is_told_once_it_stays() -> None:
+    told: List[Tuple[str, ...]] = []
+    standby = Standby(lambda *said: told.append(said))
+    for why in ("no brand", "no brand", "3 pools", "4 pools", "no pool", "no pool", "no pool"):
+        standby.found({"web": why}, GROUPS)
+    assert [text.rpartition(": ")[2] for _, _, text, _ in told] == ["no brand", "no pool"]

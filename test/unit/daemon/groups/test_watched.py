@@ -1,0 +1,212 @@
+"""The coordinator's side of the monitor: what it is told to look at, and what becomes of what it finds."""
+import asyncio
+from dataclasses import replace
+from typing import Any, Dict, List, Tuple
+
+import pytest
+
+from sundog.config.load import examine
+from sundog.config.model import Cluster
+from sundog.core.ledger.events import Identified, ResourceIll, ResourceWell, Restarted, Tick
+from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.daemon.groups.track import ACTIVATING, ACTIVE, IDLE, Track
+from sundog.daemon.groups.watched import Found, Watched
+from sundog.resource import parameters
+from unit.two_nodes import TWO
+
+GROUPS = TWO + """groups:
+  web:
+    nodes: [n1, n2]
+    resources:
+      data: {type: zpool, pool: tank, watch: {every: 5s}}
+      db: {type: exec, start: "/opt/db start", probe: "/usr/bin/test -e /tank/$USER", needs: [data]}
+      log: {type: exec, start: /opt/log, watch: off}
+    monitors:
+      page: {type: http, url: "http://10.0.0.9/$x", resource: db, tries: 3}
+"""
+
+
+class Loop:
+    """A clock, and the one timer that there is."""
+    now = 100.0
+
+    def time(self) -> float:
+        return self.now
+
+    def call_later(self, delay_s: float, call: Any) -> Any:
+        self.call = call
+        return self
+
+    def cancel(self) -> None:
+        self.call = None
+
+
+class Execution:
+    def __init__(self, cluster: Cluster) -> None:
+        self.tracks = {name: Track(group) for name, group in cluster.groups.items()}
+
+
+class World:
+    def __init__(self) -> None:
+        found = examine(GROUPS, name="c.yaml", types=parameters(), fetch=lambda name: "")
+        assert found.cluster is not None, found.problems
+        self.loop, self.execution = Loop(), Execution(found.cluster)
+        self.happened: List[Any] = []
+        self.journal: List[Tuple[str, str]] = []
+        self.ledger = Ledger(groups={"web": GroupEntry(epoch=4)})
+        loop: Any = self.loop
+        execution: Any = self.execution
+        self.watched = Watched(loop, "n1", execution, lambda: self.ledger, self.happened.append, self.tell)
+        self.track = self.execution.tracks["web"]
+
+    def tell(self, code: str, severity: str, text: str, group: str = "") -> None:
+        self.journal.append((code, text))
+
+    def phase(self, phase: str, event: Any = None) -> None:
+        self.track.phase = phase
+        self.watched.follow(event or Tick())
+
+    def found(self, resource: str, state: str, said: str = "", **more: Any) -> None:
+        self.watched.found("web", 4, resource, Found(state, said, **more))
+
+    def states(self) -> Dict[str, str]:
+        return {name: row["state"] for name, row in self.watched.told(self.track.group).items()}
+
+
+@pytest.fixture()
+def world() -> World:
+    return World()
+
+
+def test_what_is_online_here_is_to_be_looked_at_as_it_stands_in_smf(world: World) -> None:
+    assert world.watched.wanted() == {"node": "n1", "groups": {}}
+    world.phase(ACTIVATING)
+    assert world.watched.wanted()["groups"] == {}
+    world.phase(ACTIVE)
+    web = world.watched.wanted()["groups"]["web"]
+    assert web["epoch"] == 4 and list(web["resources"]) == ["data", "db"]
+    assert web["resources"]["data"] == {"type": "zpool", "params": {"pool": "tank"}, "every_s": 5.0, "within_s": 30.0,
+                                        "needs": []}
+    assert web["resources"]["db"]["params"] == {"start": "/opt/db start", "probe": "/usr/bin/test -e /tank/%24USER"}
+
+
+def test_a_monitor_hears_of_changes_and_of_nothing_else(world: World) -> None:
+    async def scene() -> None:
+        changed = asyncio.Event()
+        with world.watched.by(changed):
+            world.phase(ACTIVE)
+            assert changed.is_set()
+            changed.clear()
+            world.phase(ACTIVE)
+            assert not changed.is_set()
+            run = world.watched.wanted()["groups"]["web"]["run"]
+            world.phase(ACTIVE, Restarted("web", 4, "db", True))        # so short that nobody saw it away
+            assert changed.is_set() and world.watched.wanted()["groups"]["web"]["run"] > run
+    asyncio.run(scene())
+
+
+def test_the_core_hears_once_what_is_ill_and_when_it_is_well_again(world: World) -> None:
+    world.phase(ACTIVE)
+    world.found("db", "good")
+    world.found("db", "bad", "refused", cure="move")
+    world.found("db", "bad", "refused", cure="move", warning="late")
+    world.found("db", "unknown", "slow")
+    world.found("db", "good")
+    assert world.happened == [ResourceIll("web", "db", "refused", "move"), ResourceWell("web", "db")]
+
+
+def test_what_is_ill_after_a_restart_is_said_again(world: World) -> None:
+    world.phase(ACTIVE)
+    world.found("db", "bad", "refused")
+    world.phase("restarting")
+    world.found("db", "bad", "refused")                 # of no use: it is being stopped
+    world.phase(ACTIVE, Restarted("web", 4, "db", True))
+    world.found("db", "bad", "refused")
+    assert world.happened == [ResourceIll("web", "db", "refused")] * 2
+    world.phase("restarting")
+    world.phase(ACTIVE, Restarted("web", 4, "db", True))
+    world.found("db", "good")
+    assert world.happened[2:] == [ResourceWell("web", "db")]
+
+
+def test_what_smf_starts_again_by_itself_is_judged_anew(world: World) -> None:
+    world.watched.started("web")
+    assert world.watched.wanted()["groups"] == {}
+    world.phase(ACTIVE)
+    world.found("db", "good")
+    before = world.watched.wanted()["groups"]["web"]["run"]
+    world.watched.started("web")
+    assert world.watched.wanted()["groups"]["web"]["run"] > before
+    assert world.states()["db"] == "waiting"
+
+
+def test_a_verdict_on_what_ran_before_is_of_no_use(world: World) -> None:
+    world.found("db", "bad")
+    world.phase(ACTIVE)
+    world.watched.found("web", 3, "db", Found("bad", ""))
+    world.watched.found("web", 4, "gone", Found("bad", ""))
+    world.watched.found("shop", 4, "db", Found("bad", ""))
+    assert world.happened == []
+
+
+def test_identities_go_to_the_core_and_warnings_to_the_journal_once(world: World) -> None:
+    world.phase(ACTIVE)
+    for percent in (96, 97, 96):
+        world.found("data", "good", known={"pool tank": "17"}, warning=f"pool tank is {percent} % full")
+    assert world.happened == [Identified("web", {"pool tank": "17"})]
+    assert world.journal == [("RESOURCE-WARNING", "data: pool tank is 96 % full")]
+
+
+def test_the_status_says_what_is_known_and_who_is_missing(world: World) -> None:
+    assert world.states() == {"log": "off"}
+    world.phase(ACTIVE)
+    rows = world.watched.told(world.track.group)
+    assert rows["db"]["state"] == "waiting" and "svcadm enable system/sundog/monitor" in rows["db"]["said"]
+
+    async def scene() -> None:
+        with world.watched.by(asyncio.Event()):
+            assert world.watched.told(world.track.group)["db"]["said"] == ""
+            world.found("db", "good", "serves")
+            world.loop.now += 7
+            world.found("db", "good", "serves well")
+            assert world.watched.told(world.track.group)["db"] == {"state": "good", "said": "serves well", "for_s": 7.0}
+    asyncio.run(scene())
+    assert world.states() == {"data": "waiting", "db": "waiting", "log": "off"}
+
+
+def test_a_monitor_that_stays_away_while_something_runs_is_missed(world: World) -> None:
+    world.phase(ACTIVE)
+    world.loop.call()
+    assert world.journal[0][0] == "MONITOR-MISSED" and "svcadm enable" in world.journal[0][1]
+
+    async def scene() -> None:
+        with world.watched.by(asyncio.Event()):
+            assert world.journal[1][0] == "MONITOR-BACK"
+        world.phase(IDLE)
+        assert world.loop.call is None
+    asyncio.run(scene())
+
+
+def test_a_monitor_makes_the_resource_ill_that_it_is_for_until_it_is_well_by_both(world: World) -> None:
+    world.phase(ACTIVE)
+    page = world.watched.wanted()["groups"]["web"]["monitors"]["page"]
+    assert page == {"type": "http", "params": {"url": "http://10.0.0.9/%24x", "certificate": "any"}, "every_s": 10.0,
+                    "within_s": 5.0, "needs": ["db"], "tries": 3, "start_wait_s": 30.0}
+    world.found("page", "bad", "status 503")
+    world.found("db", "good")
+    world.found("page", "unknown", "slow")
+    assert world.happened == [ResourceIll("web", "db", "monitor page: status 503", "restart")]
+    assert world.watched.answers(world.track.group)["page"]["state"] == "unknown"
+    world.found("db", "bad", "no process")
+    world.found("page", "good")
+    assert world.happened[1:] == [ResourceIll("web", "db", "no process", "restart")]
+    world.found("db", "good")
+    assert world.happened[2:] == [ResourceWell("web", "db")]
+
+
+def test_a_monitor_that_the_configuration_has_no_more_makes_nothing_ill(world: World) -> None:
+    world.phase(ACTIVE)
+    world.found("page", "bad", "status 503")
+    world.track.follow(replace(world.track.group, monitors=()))
+    world.phase(ACTIVE)
+    assert world.happened[1:] == [ResourceWell("web", "db")]

@@ -1,0 +1,117 @@
+"""The workers of the passive holders: one after the other on one disk, and never two."""
+import asyncio
+import os
+import threading
+from pathlib import Path
+from typing import Any, Dict, List
+
+import pytest
+
+from sundog.config.model import DiskHolder
+from sundog.core.ledger.effects import WriteDisk
+from sundog.core.ledger.events import DiskAnswered
+from sundog.core.ledger.frames import Block
+from sundog.core.ledger.ledger import Ledger
+from sundog.daemon.holders.aliases import Aliases
+from sundog.daemon.holders.worker import HolderWorker
+from sundog.daemon.holders.workers import Holders
+from sundog.link.partition.disk import SlotDisk
+
+KEY, NODES = bytes(32), ("n1", "n2", "n3")
+
+
+def block(number: int) -> Block:
+    return Block("n1", (number, "n1/a"), (number, "n1/a"), Ledger(number), number, number)
+
+
+class Racks:
+    known: Dict[str, DiskHolder] = {}
+
+
+@pytest.mark.parametrize("name", ["d", "e"])
+def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(tmp_path: Path, name: str) -> None:
+    """The configuration names another path to the same partition, or another holder for it, while a write hangs."""
+    (tmp_path / "old").write_bytes(bytes(1 << 19))
+    os.link(tmp_path / "old", tmp_path / "new")
+    path = str(tmp_path / ("new" if name == "d" else "old"))
+    hangs, goes_on = threading.Event(), threading.Event()
+
+    class Hanging(SlotDisk):
+        def _pwrite(self, raw: bytes, at: int) -> None:
+            if hangs.is_set():
+                goes_on.wait()
+            super()._pwrite(raw, at)
+
+    async def story() -> None:
+        answers: "asyncio.Queue[DiskAnswered]" = asyncio.Queue()
+        loop = asyncio.get_running_loop()
+
+        def make(holder: Any) -> HolderWorker:
+            kind = SlotDisk if hangs.is_set() else Hanging
+            made = kind(holder.device, "shop", NODES, "n1", KEY)
+            return HolderWorker(loop, "n1", holder.name, "disk", made, 0.1, aliases, answers.put_nowait,
+                                lambda *said: None)
+
+        async def acknowledged(number: int) -> bool:
+            holders.write(WriteDisk("d", number, block(number)))
+            return (await answers.get()).blocks is not None
+        racks = Racks()
+        aliases = Aliases(racks)                                                    # type: ignore[arg-type]
+        holders = Holders(racks, make)                                              # type: ignore[arg-type]
+        racks.known = {"d": DiskHolder("d", str(tmp_path / "old"))}
+        assert await acknowledged(1) and await acknowledged(2)
+        hangs.set()
+        assert not await acknowledged(3)
+        racks.known = {name: DiskHolder(name, path)}
+        holders.keep([name])
+        holders.write(WriteDisk(name, 4, block(4)))
+        await asyncio.sleep(0.1)
+        assert answers.empty(), "nothing is acknowledged while the write under way may land yet"
+        goes_on.set()
+        while answers.empty():                          # as a beat later, until the first has come to its end
+            holders.write(WriteDisk(name, 5, block(5)))
+            await asyncio.sleep(0.02)
+        seen = SlotDisk(path, "shop", NODES, "n2", KEY).exchange(None)
+        assert seen[0].mbal == (5, "n1/a")
+        holders.close()
+    asyncio.run(asyncio.wait_for(story(), 30))
+
+
+def test_a_partition_under_two_names_has_one_vote_and_keeps_what_it_acknowledged(tmp_path: Path) -> None:
+    """Two controllers lead to it, as without MPxIO; what was ordered for the second name first comes after it."""
+    (tmp_path / "c2").write_bytes(bytes(1 << 19))
+    os.link(tmp_path / "c2", tmp_path / "c3")
+    hangs, goes_on = threading.Event(), threading.Event()
+
+    class Hanging(SlotDisk):
+        def _pwrite(self, raw: bytes, at: int) -> None:
+            if hangs.is_set() and self.device.endswith("c3"):
+                goes_on.wait()
+            super()._pwrite(raw, at)
+
+    async def story() -> None:
+        answers: "asyncio.Queue[DiskAnswered]" = asyncio.Queue()
+        told: List[str] = []
+        loop, racks = asyncio.get_running_loop(), Racks()
+        racks.known = {name: DiskHolder(name, str(tmp_path / name)) for name in ("c2", "c3")}
+        aliases = Aliases(racks)                                                    # type: ignore[arg-type]
+        holders = Holders(racks, lambda holder: HolderWorker(                       # type: ignore[arg-type]
+            loop, "n1", holder.name, "disk", Hanging(str(tmp_path / holder.name), "shop", NODES, "n1", KEY), 0.1,
+            aliases, answers.put_nowait, lambda code, severity, text: told.append(f"{code} {text}")))
+
+        async def answer(name: str, number: int) -> DiskAnswered:
+            holders.write(WriteDisk(name, number, block(number)))
+            return await answers.get()
+        assert (await answer("c3", 1)).blocks is not None, "nobody has seen yet that it is c2, too"
+        hangs.set()
+        assert "no answer" in (await answer("c3", 2)).error
+        assert "not over yet" in (await answer("c2", 3)).error
+        goes_on.set()
+        while (await answer("c2", 4)).blocks is None:
+            await asyncio.sleep(0.01)
+        refused = await answer("c3", 5)
+        assert refused.blocks is None and "same store as holder c2" in refused.error
+        assert any(line.startswith("HOLDER-REFUSED") and "quorum remove c3" in line for line in told)
+        assert SlotDisk(str(tmp_path / "c2"), "shop", NODES, "n2", KEY).exchange(None)[0].mbal == (4, "n1/a")
+        holders.close()
+    asyncio.run(asyncio.wait_for(story(), 30))

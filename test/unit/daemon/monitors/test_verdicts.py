@@ -1,0 +1,102 @@
+"""Which verdicts lead to recovery: combinations, frozen monitors, comparison with other hosts, the host's own."""
+import asyncio
+from dataclasses import replace
+
+import pytest
+
+from sundog.config.model import Monitor, Steps, Watch
+from sundog.core.ledger.events import ResourceIll, ResourceWell
+from sundog.core.ledger.upkeep import Upkeep, key
+from sundog.daemon.groups.track import ACTIVE
+from sundog.daemon.monitors.compare import compare
+from sundog.daemon.monitors.own import OwnMonitors
+from sundog.daemon.monitors.verdicts import Found
+from unit.daemon.groups import test_watched
+
+QUICK = Monitor("disk", "disk", (), "", Watch(True, 0, 0), start_wait_s=0)
+WHY = Upkeep("load", "ann", 0, 1)
+
+
+def world_with(monkeypatch, kind):
+    monkeypatch.setattr(test_watched, "GROUPS", test_watched.GROUPS + "      port: {type: tcp, port: 80}\n"
+                        f"      both: {{type: {kind}, of: [page, port]}}\n")
+    world = test_watched.World()
+    world.phase(ACTIVE)
+    return world
+
+
+def test_any_is_bad_when_its_last_member_is_and_members_do_not_act(monkeypatch):
+    world = world_with(monkeypatch, "any")
+    assert list(world.watched.wanted()["groups"]["web"]["monitors"]) == ["page", "port"]
+    world.found("page", "bad", "503")
+    world.found("port", "unknown")
+    assert world.happened == []
+    world.found("port", "bad", "refused")
+    world.found("page", "good")
+    assert world.happened == [ResourceIll("web", "db", "monitor both: page: 503; port: refused", "restart"),
+                              ResourceWell("web", "db")]
+
+
+@pytest.mark.parametrize("frozen", ["web.page", "web.both"])
+def test_all_is_bad_with_one_member_once_nothing_is_frozen(monkeypatch, frozen):
+    world = world_with(monkeypatch, "all")
+    before, world.ledger = world.ledger, replace(world.ledger, upkeep={key(frozen): WHY})
+    world.phase(ACTIVE)
+    world.found("port", "good")
+    world.found("page", "bad", "503")
+    assert world.happened == []
+    world.ledger = before
+    world.phase(ACTIVE)
+    assert world.happened == [ResourceIll("web", "db", "monitor both: page: 503", "restart")]
+
+
+@pytest.mark.parametrize(("here", "there", "moves"), [
+    ("bad", "good", True), ("bad", "bad", False), ("good", "good", False), ("bad", "unknown", False),
+    ("bad", None, False)])
+def test_a_silent_target_counts_only_while_another_host_reaches_it(here, there, moves):
+    states, reported = {"n1": here, "n2": there}, []
+
+    async def try_on(group, monitor, nodes):
+        return {node: {"state": states[node], "warning": ""} for node in nodes if states[node]}
+
+    def report(found):
+        reported.append(found.state)
+        return len(reported) < 5
+
+    asyncio.run(compare(try_on, "web", QUICK, "n1", ["n2"], Found("bad", "no answer"), report))
+    assert ("bad" in reported) == moves
+
+
+def own_course(verdicts, script="", suspended=(), journal=()):
+    """What a host monitor with `final: reset-host` leads to."""
+    async def scene():
+        told, tasks = [], []
+        own = OwnMonitors(asyncio.get_running_loop(), lambda: dict.fromkeys(suspended, WHY),
+                          lambda code, *_, **__: told.append(code),
+                          lambda work: tasks.append(asyncio.create_task(work)),
+                          lambda: (told.append("reset"), own.forget()))
+        own.recall(journal)
+        own.configure((replace(QUICK, steps=Steps(final="reset-host", script=script)),))
+        for state in verdicts:
+            own.found("disk", Found(state, "I/O error"))
+        if tasks:
+            await asyncio.wait(tasks, timeout=60 if script else 0.02)
+        return [code.removeprefix("HOST-MONITOR-") for code in told]
+    return asyncio.run(scene())
+
+
+def test_a_bad_monitor_of_the_host_runs_its_script_twice_and_then_resets_it(tmp_path):
+    (tmp_path / "mend").write_text(f"#!/bin/sh\necho $SUNDOG_STEP >> {tmp_path}/steps\n")
+    (tmp_path / "mend").chmod(0o755)
+    assert own_course(["good", "bad"], str(tmp_path / "mend")) == ["BAD", "SCRIPT", "SCRIPT", "HOST-RESET", "reset"]
+    assert (tmp_path / "steps").read_text().split() == ["restart", "restart", "final"]
+
+
+def test_it_resets_nothing_if_it_was_never_good_or_is_suspended():
+    assert own_course(["good", "bad"])[-1] == "reset"
+    assert own_course(["bad"]) == own_course(["good", "bad"], suspended=[key()]) == ["BAD"]
+    assert own_course(["good", "bad"], suspended=[key(".disk")]) == []
+
+
+def test_good_again_is_told_after_a_restart_of_the_coordinator():
+    assert own_course(["good"], journal=[{"code": "HOST-MONITOR-BAD", "text": "monitor disk: hung"}]) == ["GOOD"]

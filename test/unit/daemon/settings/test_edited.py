@@ -1,0 +1,109 @@
+"""A cluster.yaml that is changed by hand under groups that run: they are stopped by what they were started with."""
+import os
+import threading
+from typing import Any, Callable, Tuple
+
+import pytest
+
+from sundog.daemon.settings.bundle import Bundle, Shelf
+from sundog.daemon.settings.edited import in_force
+from unit.daemon.test_three import SOURCE, Task, Three, play
+
+TEXT = SOURCE.format(key="/etc/sundog/key", net=1, more=2, port=3121, start="/bin/true")
+
+
+def written(cluster: Three, text: str) -> None:
+    with open(os.path.join(cluster["n1"].paths.etc, "cluster.yaml"), "w") as file:
+        file.write(text)
+
+
+@pytest.mark.parametrize(("net", "edit"), [
+    (110, lambda text: text.replace("/bin/true", "/bin/false")), (120, lambda text: "cluster: [\n")])
+def test_what_runs_goes_on_by_the_configuration_before(tmp_path, net: int, edit: Callable[[str], str]):
+    async def scene(cluster: Three) -> None:
+        one = cluster["n1"]
+        await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
+        await one.kill()
+        written(cluster, edit(cluster.text()))
+        one.start()
+        await cluster.until(lambda: "CONFIG-EDITED" in {entry["code"] for entry in one.run.journal.last(100)})
+        assert one.run.cluster.source == cluster.text() and cluster.owner() == "n1"
+        aside = os.path.join(one.paths.etc, "edited", "cluster.yaml")
+        with open(aside) as file, open(os.path.join(one.paths.etc, "cluster.yaml")) as in_force:
+            assert (file.read(), in_force.read()) == (edit(cluster.text()), cluster.text())
+    play(tmp_path, net, scene)
+
+
+def test_so_it_does_where_another_node_had_applied_that_one(tmp_path):
+    async def scene(cluster: Three) -> None:
+        one = cluster["n1"]
+        await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
+        new = cluster.text() + "  db:\n    nodes: [n2, n3]\n    resources:\n      app: {type: task, start: /bin/true}\n"
+        assert (await cluster["n2"].ask(op="apply", source=new, files={}))["ok"]
+        await cluster.until(lambda: one.run.daemon.settlement.cluster.source == new)
+        await one.kill()
+        written(cluster, new.replace("/bin/true", "/bin/false"))
+        one.start()
+        await cluster.until(lambda: "CONFIG-EDITED" in {entry["code"] for entry in one.run.journal.last(100)})
+        assert one.run.cluster.source == new
+    play(tmp_path, 140, scene)
+
+
+def test_where_nothing_runs_the_file_counts(tmp_path):
+    async def scene(cluster: Three) -> None:
+        one = cluster["n1"]
+        await cluster.until(lambda: cluster.owner() == "n1")
+        await one.power_off()
+        new = cluster.text().replace("/bin/true", "/bin/false")
+        written(cluster, new)
+        one.boot()
+        assert one.run.cluster.source == new
+    play(tmp_path, 130, scene)
+
+
+def shelved(tmp_path: Any, laid_out: str, now: str) -> Tuple[Shelf, str]:
+    """A shelf with the first, and the second as cluster.yaml; the digest of the first."""
+    shelf, bundle = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc")), Bundle(laid_out)
+    shelf.put(bundle)
+    os.makedirs(shelf.etc)
+    with open(os.path.join(shelf.etc, "cluster.yaml"), "w") as file:
+        file.write(now)
+    return shelf, bundle.digest
+
+
+@pytest.mark.parametrize("before", ["cluster: of an older version\n", TEXT.replace("3121", "3122")])
+def test_the_new_file_counts_where_the_one_before_is_read_no_more_or_means_the_same_work(tmp_path, before: str) -> None:
+    shelf, digest = shelved(tmp_path, before, TEXT)
+    cluster, aside = in_force(shelf, digest, {"task": Task}, lambda: True)
+    assert (cluster.source, aside) == (TEXT, "")
+
+
+def test_a_file_that_is_no_text_is_set_aside_whole(tmp_path) -> None:
+    shelf, digest = shelved(tmp_path, TEXT, "")
+    with open(os.path.join(shelf.etc, "cluster.yaml"), "wb") as file:
+        file.write(b"cluster: caf\xe9\n")
+    cluster, aside = in_force(shelf, digest, {"task": Task}, lambda: True)
+    with open(aside, encoding="utf-8") as kept:
+        assert (cluster.source, kept.read()) == (TEXT, "cluster: café\n")
+
+
+@pytest.mark.parametrize(("net", "half_applied"), [(200, False), (210, True)])
+def test_a_restart_renews_the_lease_before_the_instances_are_made_anew(tmp_path, net: int, half_applied: bool) -> None:
+    """svccfg may take longer than the lease: a comment in the file, or a restart in the midst of an apply."""
+    async def scene(cluster: Three) -> None:
+        one = cluster["n1"]
+        await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
+        await one.kill()
+        if half_applied:
+            os.unlink(os.path.join(one.paths.run, "laid_out"))
+        else:
+            written(cluster, cluster.text() + "# a comment\n")
+        before, began, goes_on, apply = one.deadline.lease.at, threading.Event(), threading.Event(), one.smf.apply
+        one.smf.apply = lambda configuration: (began.set(), goes_on.wait(20), apply(configuration))
+        one.start()
+        await cluster.until(lambda: began.is_set() and one.deadline.lease.at > before + 1.0)
+        assert not os.path.exists(os.path.join(one.paths.run, "laid_out"))
+        goes_on.set()
+        await cluster.until(lambda: os.path.exists(os.path.join(one.paths.run, "laid_out")))
+        assert cluster.owner() == "n1" and cluster.entry("n2").epoch == 1
+    play(tmp_path, net, scene)

@@ -1,0 +1,34 @@
+"""A change of links or timing is refused where hosts might lose each other over it."""
+import pytest
+
+from sundog.config.diff import diff
+from sundog.config.load import parse
+from sundog.core.ledger.ledger import Ledger
+from sundog.daemon.settings.heartbeats import must_stay_in_touch
+from sundog.errors import ConfigProblem
+from unit.daemon.test_three import SOURCE, Task
+
+TEXT = SOURCE.format(key="/etc/sundog/key", net=1, more=2, port=3121, start="/bin/true")
+NEW = Ledger(format=2)
+
+
+def check(before, after, ledger=NEW, **states):
+    old, new = (parse(text, name="cluster.yaml", types={"task": Task}, files={})
+                for text in (TEXT, TEXT.replace(before, after)))
+    must_stay_in_touch(old, new, diff(old, new), ledger, lambda peer: states if peer == "n3" else {})
+
+
+def test_the_link_that_stays_must_work_unless_its_host_is_off():
+    check("127.0.2.3", "127.0.2.9", private="up", public="lost")
+    check("127.0.2.3", "127.0.2.9", private="down", public="down")
+    with pytest.raises(ConfigProblem, match="only private would stay between n1 and n3"):
+        check("127.0.2.3", "127.0.2.9", private="lost", public="up")
+
+
+@pytest.mark.parametrize("before, after, ledger, said", [
+    ("3121", "3122", NEW, "no link between n1 and n2 stays"),
+    ("1s", "2s", Ledger(), "until all hosts have this version"),
+    ("1s", "2s", Ledger(format=2, alone="n1"), "n1 carries on alone")])
+def test_a_refusal_says_why(before, after, ledger, said):
+    with pytest.raises(ConfigProblem, match=said):
+        check(before, after, ledger)

@@ -1,0 +1,207 @@
+"""The cluster's key changes while its nodes run, and what each holder of votes makes of two keys."""
+import asyncio
+import base64
+import json
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any, Tuple
+
+import pytest
+
+from sundog.cli.key import hindrances
+from sundog.cli.main import run
+from sundog.config.sections import paths
+from sundog.core.ledger.frames import Block
+from sundog.core.ledger.ledger import Ledger
+from sundog.errors import ConfigProblem
+from sundog.link.codec import FrameError
+from sundog.link.frame import Frame, cluster_id, seal, unseal
+from sundog.link.holder import HolderRefused
+from sundog.link.key import Key, accepted, load_key, witness_key, written
+from sundog.link.partition.disk import SLOT, UNIT, DiskUnusable, SlotDisk
+from sundog.link.partition.initdisk import initialise
+from sundog.link.tcp import rekey
+from unit.daemon.test_three import Three, play
+from unit.witness.witness_site import Site
+
+OLD, NEW = bytes(range(32)), bytes(range(32, 64))
+TEXT = """\
+cluster: shop
+key_file: {key}
+nodes: {{n1: {{addresses: [127.0.5.1]}}, n2: {{addresses: [127.0.5.2]}}}}
+links: {{lan1: {{type: lan, network: 127.0.5.0/24}}}}
+groups: {{web: {{nodes: [n1, n2], resources: {{app: {{type: exec, start: /bin/true}}}}}}}}
+"""
+FIRST, SECOND, THIRD = rekey.made(OLD, NEW), rekey.made(NEW, OLD), rekey.made(NEW)
+
+
+def block(writer: str, counter: int = 1) -> Block:
+    return Block(writer, (counter, writer), (counter, writer), Ledger(), 1, counter)
+
+
+def test_a_key_takes_three_steps_and_every_neighbour_of_a_step_is_understood() -> None:
+    way = [rekey.made(OLD)]
+    while accepted(rekey.next_step(way[-1], NEW)) != accepted(way[-1]):
+        way.append(rekey.next_step(way[-1], NEW))
+    assert list(map(accepted, way)) == [(OLD,), (OLD, NEW), (NEW, OLD), (NEW,)]
+    frame = Frame("n1", "boot", 1, bytes(8), bytes(8), 1)
+    for one, other in zip(way, way[1:]):
+        for sender, receiver in ((one, other), (other, one)):
+            assert unseal(seal(frame, cluster_id("shop"), sender), cluster_id("shop"), receiver) == frame
+    with pytest.raises(FrameError, match="authentication"):
+        unseal(seal(frame, cluster_id("shop"), way[0]), cluster_id("shop"), way[3])
+
+
+def test_a_key_file_may_have_two_lines_and_no_third(tmp_path: Path) -> None:
+    file = tmp_path / "key"
+    file.touch(0o600)
+    file.write_bytes(written(FIRST).replace(b"\n", b"\r\n"))
+    assert accepted(load_key(str(file))) == (OLD, NEW)
+    file.write_bytes(written(FIRST) + base64.b64encode(bytes(32)))
+    with pytest.raises(ConfigProblem, match="3 keys"):
+        load_key(str(file))
+
+
+def test_the_key_changes_on_one_node_after_the_other_and_moves_nothing(tmp_path: Path) -> None:
+    async def scene(cluster: Three) -> None:
+        loop, key_file = asyncio.get_running_loop(), tmp_path / "key"
+        await cluster.until(lambda: all(cluster.entry(one.name).state == "online" for one in cluster.machines))
+        config = cluster["n1"].run.cluster
+
+        held = dict.fromkeys(("n1", "n2", "n3"), Key(OLD))
+
+        async def in_the_way(here: str) -> Any:
+            return await loop.run_in_executor(None, hindrances, config, here, held[here], Key(NEW), ())
+
+        for step in (FIRST, SECOND, THIRD):
+            for machine in cluster.machines:
+                if step is not FIRST:
+                    assert await in_the_way(machine.name) == []
+                key_file.write_bytes(written(step))     # each host has its own, which counts at its daemon's start
+                await machine.kill()
+                machine.start()
+                held[machine.name] = step
+                await cluster.until(lambda machine=machine: (machine.run.node.lease_until or 0) > loop.time())
+                if machine.name == "n1" and step is not THIRD:
+                    assert [text.partition(":")[0] for text in await in_the_way("n1")] == [
+                        "n2 has yet to make the step before", "n3 has yet to make the step before"]
+            assert (cluster.owner(), cluster.entry("n3").epoch) == ("n1", 1)
+        seats = [list(paths.seats(config, one.name).values()) for one in cluster.machines]
+        assert [await rekey.standing(one, THIRD, OLD) for one in seats] == [rekey.REFUSES] * 3
+    play(tmp_path, 190, scene)
+
+
+@pytest.fixture
+def sundog(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Any:
+    """Runs `sundog key` on n1, where no coordinator runs: (exit status, all that it says)."""
+    monkeypatch.setattr("sundog.cli.key.DIRECTORY", str(tmp_path))
+    monkeypatch.setattr("os.uname", lambda: SimpleNamespace(nodename="n1.shop.example"))
+    (tmp_path / "cluster.yaml").write_text(TEXT.format(key=tmp_path / "key"))
+    for name, key in (("key", OLD), ("new", NEW)):
+        (tmp_path / name).touch(0o600)
+        (tmp_path / name).write_bytes(written(key))
+
+    def call(*words: str) -> Tuple[int, str]:
+        code = run(["--control", str(tmp_path / "control"), "key", *words])
+        said = capsys.readouterr()
+        return code, said.out + said.err
+    return call
+
+
+def test_the_command_makes_one_step_at_a_time_and_none_that_cuts_a_node_off(sundog: Any, tmp_path: Path) -> None:
+    new, away = str(tmp_path / "new"), ("--without", "n1", "--without", "n2")
+    code, said = sundog("change", new)
+    assert code == 0 and said.startswith("n1 accepts the new key beside the old one; do the same on every other node")
+    assert accepted(load_key(str(tmp_path / "key"))) == (OLD, NEW)
+    code, said = sundog("change", new)
+    assert code == 1 and "n2 does not answer: start its coordinator, or, if it is switched off, --without n2" in said
+    assert accepted(load_key(str(tmp_path / "key"))) == (OLD, NEW)
+    for keys, step in (((NEW, OLD), "speaks"), ((NEW,), "over"), ((NEW,), "over")):
+        code, said = sundog("change", new, *away, "--json")
+        assert (code, json.loads(said)) == (0, {"ok": True, "step": step})
+        assert accepted(load_key(str(tmp_path / "key"))) == keys
+    assert (tmp_path / "key").stat().st_mode & 0o777 == 0o600
+
+
+def test_a_node_that_has_begun_with_a_key_of_its_own_is_told_the_way_back(sundog: Any, tmp_path: Path) -> None:
+    code, said = sundog("change", str(tmp_path / "none"))
+    assert code == 2 and "copy it from the node that has it; on the first alone make it: (umask 077; " in said
+    (tmp_path / "own").touch(0o600)
+    (tmp_path / "own").write_bytes(written(bytes(32)))
+    assert sundog("change", str(tmp_path / "own"))[0] == 0
+    new = str(tmp_path / "new")
+    code, said = sundog("change", new)
+    assert code == 2 and f"give it up: (umask 077; head -1 {tmp_path}/key > {new}.before)" in said
+    (tmp_path / "new.before").touch(0o600)
+    (tmp_path / "new.before").write_bytes((tmp_path / "key").read_bytes().split(b"\n")[0])
+    assert sundog("change", f"{new}.before", "--without", "n1", "--without", "n2")[0] == 0
+    assert accepted(load_key(str(tmp_path / "key"))) == (OLD,)
+    assert sundog("change", new)[0] == 0
+
+
+def test_the_key_of_a_witness_is_written_once_and_for_nobody_else_to_read(sundog: Any, tmp_path: Path) -> None:
+    file = tmp_path / "w1"
+    assert sundog("witness", "w1", str(file))[0] == 0
+    assert load_key(str(file)) == witness_key(OLD, "w1") and file.stat().st_mode & 0o777 == 0o600
+    code, said = sundog("witness", "w1", str(file))
+    assert code == 2 and "is there already" in said
+
+
+def disk(path: Path, name: str, key: bytes) -> SlotDisk:
+    return SlotDisk(str(path), "shop", ("n1", "n2"), name, key)
+
+
+def test_all_who_use_a_partition_have_the_key_of_its_label(tmp_path: Path) -> None:
+    """Who could not read another's slot would take it for torn, and that is a lost vote."""
+    path = tmp_path / "disk"
+    path.write_bytes(bytes(UNIT + 4 * SLOT))
+    disk(path, "n1", OLD).exchange(block("n1"))
+    assert {one.writer for one in disk(path, "n2", SECOND).exchange(block("n2"))} == {"n1", "n2"}
+    assert {one.writer for one in disk(path, "n1", OLD).exchange(None)} == {"n1", "n2"}
+    with pytest.raises(DiskUnusable, match="another key"):
+        disk(path, "n2", THIRD).exchange(None)
+    here = disk(path, "n1", FIRST)
+    here.exchange(block("n1", 2))
+    initialise(str(path), "shop", ("n1", "n2"), SECOND, "sundog")
+    here.exchange(block("n1", 3))
+    assert [one.writer for one in disk(path, "n2", THIRD).exchange(None)] == ["n1"]
+
+
+@pytest.fixture
+def site(tmp_path: Path) -> Any:
+    site = Site(tmp_path)
+    yield site
+    site.end()
+
+
+@pytest.mark.parametrize("keys", [(OLD, OLD), (OLD, FIRST), (NEW, FIRST), (OLD, SECOND)])
+def test_a_witness_with_the_clusters_key_or_its_own_serves_who_accepts_it(
+        site: Site, keys: Tuple[bytes, Key]) -> None:
+    for key in (keys[0], witness_key(keys[0], "w1")):
+        site.serve("shop", key)
+        site.start()
+        one, other = site.node("n1", key=keys[1]), site.node("n2", key=keys[1])
+        one.holder = other.holder = "w1"
+        one.exchange(block("n1"))
+        assert [found.writer for found in other.exchange(None)] == ["n1"]
+        site.stop()
+        for file in (site.store / "shop").iterdir():
+            file.unlink()
+        (site.store / "shop").rmdir()
+
+
+def test_a_witness_cannot_speak_as_a_node_nor_make_its_block(site: Site) -> None:
+    own = witness_key(OLD, "w1")
+    with pytest.raises(FrameError):
+        unseal(seal(Frame("n1", "boot", 1, bytes(8), bytes(8), 1), cluster_id("shop"), own), cluster_id("shop"), OLD)
+    site.serve("shop", own)
+    site.start()
+    node, forger = site.node("n1", key=OLD), site.node("n2", key=own)
+    node.holder = "w1"
+    forger.exchange(block("n2"))
+    with pytest.raises(HolderRefused, match="the block of n2 was not made with the cluster's key; .* with a new life"):
+        node.exchange(None)
+    stranger = site.node("n1", key=OLD)
+    stranger.holder = "w2"
+    with pytest.raises(HolderRefused, match="another key for this cluster; .*'sundog key witness w2 FILE'"):
+        stranger.exchange(None)

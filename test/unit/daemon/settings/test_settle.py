@@ -1,0 +1,374 @@
+"""A configuration that the ledger names comes into force, however often that fails before."""
+import asyncio
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any, Callable, Dict, List, NamedTuple, Tuple
+
+import pytest
+
+from sundog.config.edit import without_node
+from sundog.config.load import parse
+from sundog.core.ledger.effects import FetchConfig
+from sundog.core.ledger.ledger import Ledger, Member
+from sundog.daemon.settings import settle
+from sundog.daemon.settings.bundle import Bundle, Shelf
+from sundog.daemon.settings.settle import Settlement
+from sundog.errors import ConfigProblem, SundogError
+
+OLD = """
+cluster: shop
+key_file: /etc/sundog/key
+nodes:
+  n1: {addresses: [127.0.0.1]}
+  n2: {addresses: [127.0.0.2]}
+links:
+  private: {type: lan, network: 127.0.0.0/24}
+"""
+NEW = OLD + """
+groups:
+  web:
+    nodes: [n1, n2]
+    resources:
+      app: {type: task, start: a.sh}
+"""
+
+
+class Task(NamedTuple):
+    start: str
+
+
+class Scene:
+    """Node n1, with the new configuration on its shelf. `does` is what SMF does with it."""
+
+    def __init__(self, tmp_path: Path, does: Callable[[], None] = lambda: None) -> None:
+        self.loop = asyncio.get_running_loop()
+        self.told: List[Tuple[str, str]] = []
+        self.failed: List[Any] = []
+        self.asked: List[str] = []
+        self.happened: List[Any] = []
+        self.running: Tuple[str, ...] = ()
+        self.held: List[str] = []
+        self.loop.set_exception_handler(lambda loop, context: self.failed.append(context))
+        self.shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
+        self.settlement = Settlement(
+            self.loop, ThreadPoolExecutor(1), parse(OLD, name="cluster.yaml", types={"task": Task}, files={}), "n1",
+            bytes(32), self.shelf, {"task": Task}, self, Ledger, self.ask, lambda cluster: does(),  # type: ignore[arg-type]
+            self.happened.append, lambda code, severity, text: self.told.append((code, text)))
+        self.new = Bundle(NEW, {"a.sh": "exit 0"})
+        self.shelf.put(self.new)
+        self.order = FetchConfig(3, self.new.digest, "n2")
+
+    def reconfigure(self, cluster: Any) -> None:
+        """As the execution of orders."""
+
+    def hold(self, groups: Any = ()) -> None:
+        """As the execution of orders."""
+        self.held = list(groups)
+
+    def active(self) -> Tuple[str, ...]:
+        return self.running
+
+    async def ask(self, *words: Any) -> Dict[str, Any]:
+        self.asked.append(words[3])
+        return {"ok": True, "text": ""}
+
+    async def until(self, claim: Callable[[], Any]) -> None:
+        while not claim():
+            await asyncio.sleep(0.005)
+
+
+@pytest.fixture(autouse=True)
+def quick(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(settle, "_AGAIN_S", 0.02)
+
+
+def play(scene: Callable[[], Any]) -> None:
+    asyncio.run(asyncio.wait_for(scene(), 20))
+
+
+def test_a_configuration_that_cannot_be_written_is_told_and_tried_again(tmp_path: Path) -> None:
+    async def scene() -> None:
+        (tmp_path / "etc").mkdir()
+        (tmp_path / "etc/files").write_text("in the way")
+        one = Scene(tmp_path)
+        tried: List[Bundle] = []
+        install = one.shelf.install
+        one.shelf.install = lambda bundle: tried.append(bundle) or install(bundle)  # type: ignore[method-assign,func-returns-value]
+        one.settlement.wanted(one.order)
+        await one.until(lambda: len(tried) > 3)
+        code, text = one.told[0]
+        assert code == "CONFIG-NOT-TAKEN" and str(tmp_path / "etc/files") in text and "df -h" in text
+        assert len(one.told) == 1, "the same trouble is told once"
+        (tmp_path / "etc/files").unlink()
+        await one.until(lambda: one.happened)
+        assert (tmp_path / "etc/cluster.yaml").read_text() == NEW and not one.failed
+    play(scene)
+
+
+@pytest.mark.parametrize("trouble", [OSError(28, "No space left on device"), OSError(24, "Too many open files", "/tmp"),
+                                     SundogError("svccfg failed")])
+def test_whatever_goes_wrong_with_this_host_is_tried_again(tmp_path: Path, trouble: Exception) -> None:
+    def does() -> None:
+        if len(tries) < 2:
+            tries.append(trouble)
+            raise trouble
+    tries: List[Exception] = []
+
+    async def scene() -> None:
+        (tmp_path / "etc").mkdir()
+        one = Scene(tmp_path, does)
+        one.settlement.wanted(one.order)
+        await one.until(lambda: one.happened)
+        assert [code for code, _ in one.told] == ["CONFIG-NOT-TAKEN", "CONFIGURED"]
+        assert not one.failed
+    play(scene)
+
+
+def test_a_defect_in_it_is_not_passed_over_in_silence(tmp_path: Path) -> None:
+    def does() -> None:
+        raise LookupError("a defect")
+
+    async def scene() -> None:
+        (tmp_path / "etc").mkdir()
+        one = Scene(tmp_path, does)
+        one.settlement.wanted(one.order)
+        await one.until(lambda: one.failed)
+        assert isinstance(one.failed[0]["exception"], LookupError)
+    play(scene)
+
+
+def test_what_an_operator_applies_and_cannot_be_kept_is_refused_with_the_place(tmp_path: Path) -> None:
+    async def scene() -> None:
+        one = Scene(tmp_path)
+        one.shelf.kept = str(tmp_path / "etc/bundles")
+        (tmp_path / "etc").write_text("in the way")
+        with pytest.raises(SundogError, match="etc/bundles.*df -h"):
+            await one.settlement.apply(NEW, {})
+    play(scene)
+
+
+def test_what_is_asked_for_while_another_comes_into_force_stays(tmp_path: Path) -> None:
+    newer = NEW.replace("a.sh", "b.sh").replace("web", "db")
+
+    async def scene() -> None:
+        (tmp_path / "etc").mkdir()
+        began, goes_on = asyncio.Event(), threading.Event()
+
+        def does() -> None:
+            one.loop.call_soon_threadsafe(began.set)
+            assert goes_on.wait(10)
+        one = Scene(tmp_path, does)
+        one.shelf.put(Bundle("older"))
+        one.settlement.wanted(one.order)
+        await began.wait()
+        applied = asyncio.ensure_future(one.settlement.apply(newer, {}))
+        await one.until(lambda: one.asked)
+        goes_on.set()
+        await one.until(lambda: one.happened)
+        assert one.shelf.get(Bundle("older").digest) is None
+        asked = Bundle(newer)
+        assert one.asked == [asked.digest] and one.shelf.get(asked.digest) == asked
+        one.settlement.wanted(FetchConfig(4, asked.digest, "n1"))
+        assert (await applied)["ok"]
+        assert (tmp_path / "etc/cluster.yaml").read_text() == newer
+        assert sorted(path.name for path in (tmp_path / "kept").iterdir()) == [asked.digest]
+    play(scene)
+
+
+@pytest.mark.parametrize("trouble", ["", "no"])
+def test_the_starts_of_a_group_that_changes_wait_until_its_instances_are_made(tmp_path: Path, trouble: str) -> None:
+    """It is offline, so its configuration may come into force; an operator has it online in the middle of that."""
+    async def scene() -> None:
+        held: List[List[str]] = []
+
+        def makes() -> None:
+            held.append(list(here.held))
+            if trouble and len(held) == 2:
+                raise SundogError(trouble)
+        (tmp_path / "etc").mkdir()
+        here = Scene(tmp_path, makes)
+        here.settlement.wanted(here.order)
+        await here.until(lambda: here.happened)
+        changed = Bundle(NEW.replace("a.sh", "b.sh"), {"b.sh": "exit 1"})
+        here.shelf.put(changed)
+        here.settlement.wanted(FetchConfig(4, changed.digest, "n2"))
+        await here.until(lambda: here.happened[1:] or "CONFIG-NOT-TAKEN" in dict(here.told))
+        assert held[:2] == [[], ["web"]] and here.held == []
+    play(scene)
+
+
+def test_a_group_that_changes_while_it_is_active_here_is_waited_for(tmp_path: Path) -> None:
+    async def scene() -> None:
+        here = Scene(tmp_path)
+        here.settlement.wanted(here.order)
+        await here.until(lambda: here.happened)
+        here.running = ("web",)
+        changed = Bundle(NEW.replace("a.sh", "b.sh"), {"b.sh": "exit 1"})
+        here.shelf.put(changed)
+        here.settlement.wanted(FetchConfig(4, changed.digest, "n2"))
+        await here.until(lambda: any(code == "CONFIG-NOT-TAKEN" for code, _ in here.told))
+        assert "group web: its resources change while it is active on this node" in here.told[-1][1]
+        assert len(here.happened) == 1
+        here.running = ()
+        await here.until(lambda: len(here.happened) == 2)
+    play(scene)
+
+
+def test_a_holder_that_votes_is_not_given_another_name(tmp_path: Path) -> None:
+    """Two names would be two writers of one partition while the voters change."""
+    disk = "quorum: {{holders: {{{}: {{type: disk, device: /dev/rdsk/c0t5d0s6}}}}}}\n"
+
+    async def scene() -> None:
+        (tmp_path / "etc").mkdir()
+        one = Scene(tmp_path)
+        one.settlement.cluster = parse(OLD + disk.format("disk1"), name="cluster.yaml", types={}, files={})
+        assert (await one.settlement.apply(OLD + disk.format("disk2"), {}))["ok"], "it has no vote yet"
+        one.settlement.ledger = lambda: Ledger(voters={"disk1": "x"})
+        with pytest.raises(SundogError, match="holder disk2: disk1, which votes, is the same place"):
+            await one.settlement.apply(OLD + disk.format("disk2"), {})
+    play(scene)
+
+
+def test_an_older_configuration_that_is_still_being_put_in_force_does_not_come_after_the_newer(tmp_path: Path) -> None:
+    goes_on, written = threading.Event(), []
+
+    def does() -> None:
+        written.append((tmp_path / "etc/cluster.yaml").read_text())
+        if len(written) == 1:
+            goes_on.wait(10)
+
+    async def scene() -> None:
+        (tmp_path / "etc").mkdir()
+        one = Scene(tmp_path, does)
+        one.settlement.pool = ThreadPoolExecutor(4)
+        one.settlement.wanted(one.order)
+        await one.until(lambda: written)
+        newest = Bundle(NEW + "# and again\n", {"a.sh": "exit 0"})
+        one.shelf.put(newest)
+        one.settlement.wanted(FetchConfig(4, newest.digest, "n2"))
+        await asyncio.sleep(0.05)
+        assert len(written) == 1, "the newer one waits"
+        goes_on.set()
+        await one.until(lambda: one.happened)
+        assert written == [NEW, newest.source] and [one.version for one in one.happened] == [4] and not one.failed
+    play(scene)
+
+
+def test_files_that_are_being_put_in_place_are_waited_for_at_the_end_and_what_smf_makes_of_them_is_not(
+        tmp_path: Path) -> None:
+    began, goes_on, hangs = threading.Event(), threading.Event(), threading.Event()
+
+    async def scene() -> None:
+        (tmp_path / "etc").mkdir()
+        one = Scene(tmp_path, lambda: hangs.wait(10) and None)
+        install = one.shelf.install
+
+        def slowly(bundle: Bundle) -> None:
+            began.set()
+            goes_on.wait(10)
+            install(bundle)
+        one.shelf.install = slowly                                                  # type: ignore[method-assign]
+        one.settlement.wanted(one.order)
+        await one.until(began.is_set)
+        threading.Timer(0.1, goes_on.set).start()
+        await one.settlement.close()
+        assert (tmp_path / "etc/cluster.yaml").read_text() == NEW and not hangs.is_set()
+        hangs.set()
+    play(scene)
+
+
+def test_groups_whose_instances_are_yet_to_be_made_wait_for_them_also_while_another_configuration_comes(
+        tmp_path: Path) -> None:
+    """A coordinator that was restarted under running groups has not laid out its own configuration yet."""
+    async def scene() -> None:
+        (tmp_path / "etc").mkdir()
+        held: List[List[str]] = []
+        goes_on = threading.Event()
+
+        def makes() -> None:
+            held.append(here.held)
+            goes_on.wait(10)
+        here = Scene(tmp_path, makes)
+        here.settlement.catch_up(makes, ["db"])
+        await here.until(lambda: held)
+        here.settlement.wanted(here.order)
+        await asyncio.sleep(0.05)
+        assert held == [["db"]] and here.held == ["db"] and not here.happened
+        goes_on.set()
+        await here.until(lambda: here.happened)
+        assert held == [["db"], ["db"]] and here.held == []
+    play(scene)
+
+
+def test_instances_that_cannot_be_made_are_tried_again_and_their_groups_wait(tmp_path: Path) -> None:
+    async def scene() -> None:
+        here, tried = Scene(tmp_path), []
+
+        def makes() -> None:
+            tried.append(here.held)
+            if len(tried) < 3:
+                raise SundogError("svccfg failed")
+        here.settlement.catch_up(makes, ["db"])
+        await here.until(lambda: here.held == [])
+        assert tried == [["db"]] * 3
+        assert [code for code, _ in here.told] == ["CONFIG-NOT-TAKEN"]
+    play(scene)
+
+
+def test_monitors_wait_until_every_node_can_read_them(tmp_path: Path) -> None:
+    watched = NEW + "    monitors: {page: {type: tcp, port: 80}}\n"
+
+    async def scene() -> None:
+        (tmp_path / "etc").mkdir()
+        one = Scene(tmp_path)
+        with pytest.raises(SundogError, match="monitors, and not every node is known to run a version that has them"):
+            await one.settlement.apply(watched, {})
+        with pytest.raises(SundogError, match="there are alerts, and not every node is known to"):
+            await one.settlement.apply(NEW + "alerts: {ops: {type: syslog}}\n", {})
+        one.settlement.ledger = lambda: Ledger(format=2)
+        assert (await one.settlement.apply(watched, {}))["ok"]
+    play(scene)
+
+
+def test_a_host_that_the_configuration_in_force_does_not_have_waits_and_says_what_to_do(tmp_path: Path) -> None:
+    async def scene() -> None:
+        one = Scene(tmp_path)
+        without = Bundle(without_node(OLD, "n1"))
+        one.shelf.put(without)
+        one.settlement.wanted(FetchConfig(4, without.digest, "n2"))
+        await one.until(lambda: one.told)
+        assert "sundog node add n1" in one.told[0][1] and not one.happened
+        with pytest.raises(ConfigProblem, match="n1, this host, is not among its nodes"):
+            await one.settlement.apply(without.source, {})
+    play(scene)
+
+
+def test_a_node_that_is_taken_out_gives_up_its_vote_first(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(settle, "_AGREED_WITHIN_S", 0.0)
+
+    async def scene() -> None:
+        one, without = Scene(tmp_path), without_node(OLD, "n2")
+        one.settlement.ledger = lambda: Ledger(voters={"n1": "a", "n2": "b"})
+        answer = await one.settlement.apply(without, {})
+        kept = one.shelf.get(one.asked[0])
+        assert answer["leaving"] == {"n2": "n2 votes"} and kept is not None and "votes: 0" in kept.source
+        one.settlement.ledger = lambda: Ledger(voters={"n1": "a"})
+        answer = await one.settlement.apply(without, {})
+        assert "leaving" not in answer and one.asked[-1] == Bundle(without).digest
+    play(scene)
+
+
+def test_a_host_that_has_missed_who_came_does_not_throw_that_out(
+        tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Nobody would have looked whether it has a group, or votes."""
+    monkeypatch.setattr(settle, "_AGREED_WITHIN_S", 0.0)
+
+    async def scene() -> None:
+        one = Scene(tmp_path)
+        one.settlement.ledger = lambda: Ledger(5, 2, "newer", {"n3": Member("b", 1, "h")})
+        with pytest.raises(ConfigProblem, match="n3 is in the cluster and not among its nodes"):
+            await one.settlement.apply(OLD, {})
+        one.settlement.ledger = lambda: Ledger(5, 2, "newer", {"n3": Member("b", 1, "h", False)})
+        assert (await one.settlement.apply(OLD, {}))["ok"] and one.asked
+    play(scene)

@@ -1,0 +1,44 @@
+"""Maintenance asked of whole daemons: what one host is told all of them keep to, and it ends by itself."""
+from typing import Any
+
+import pytest
+
+from sundog.daemon.leaving import handover
+from unit.daemon.test_leave import settled
+from unit.daemon.test_three import Three, play
+
+WHY = {"reason": "patching", "by": "ann"}
+
+
+def test_a_node_is_drained_until_the_time_that_was_said_is_over(tmp_path: Any) -> None:
+    async def scene(cluster: Three) -> None:
+        await settled(cluster, "n1")
+        three = cluster["n3"]
+        await cluster.until(lambda: three.run.node.ledger.format > 1)
+        assert (await three.ask(op="maintain", request="suspend", node="n1", for_s=3, **WHY))["ok"]
+        await cluster.until(lambda: cluster.owner() == "n2")
+        told = (await cluster["n1"].ask(op="status"))["status"]["maintenance"]
+        assert [(one["what"], one["done"], one["by"]) for one in told] == [("node n1", "drained", "ann")]
+        await cluster.until(lambda: not three.run.node.ledger.upkeep)
+        assert cluster.owner() == "n2"
+    play(tmp_path, 60, scene)
+
+
+def test_a_coordinator_that_is_disabled_goes_on_for_a_suspended_group_that_is_to_fail_over(
+        tmp_path: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(handover, "_FIRST_PAUSE_S", 0.3)
+
+    async def scene(cluster: Three) -> None:
+        one = await settled(cluster, "n1")
+        await cluster.until(lambda: cluster["n3"].run.node.ledger.format > 1)
+        assert (await cluster["n3"].ask(op="maintain", request="suspend", for_s=300, fail_over=True, **WHY))["ok"]
+        await cluster.until(lambda: bool(one.run.node.ledger.upkeep))
+        one.smf.disabled = [True]
+        one.run._asked_to_end()
+        await cluster.until(lambda: "END-WAITS" in {entry["code"] for entry in one.run.journal.last(100)})
+        assert "web: it is suspended: patching" in (await one.ask(op="status"))["status"]["host"]["coordinator"]
+        assert cluster.owner() == "n1" and one.deadline.lease.at is not None
+        assert (await cluster["n3"].ask(op="maintain", request="resume"))["ok"]
+        await cluster.until(lambda: one.task is not None and one.task.done())
+        await cluster.until(lambda: cluster.owner() == "n2")
+    play(tmp_path, 64, scene)

@@ -1,0 +1,78 @@
+"""What a host of the first release has on its disks is opened whole: it was upgraded, and began again.
+
+test/data/released has /etc/sundog and /var/sundog of a lab host n1 that ran commit 686187b, and the first 160 KiB of
+its vote disk: n1 led, its group had been moved, taken offline and online again, and went to n2 when the coordinator of
+n1 was disabled.
+"""
+import tarfile
+from pathlib import Path
+
+import pytest
+
+from sundog.config.load import load
+from sundog.config.model import DiskHolder
+from sundog.core.ledger import formats
+from sundog.core.ledger.ledger import STARTING
+from sundog.daemon.boot import recall
+from sundog.daemon.holders.known import Racks
+from sundog.daemon.journal import Journal
+from sundog.daemon.settings.bundle import Shelf
+from sundog.daemon.store import Store
+from sundog.link.key import load_key
+from sundog.link.partition.disk import SlotDisk
+from sundog.resource import parameters
+
+KEPT = Path(__file__).parents[2] / "data/released/686187b.tar.gz"
+
+
+@pytest.fixture
+def host(tmp_path: Path) -> Path:
+    with tarfile.open(KEPT) as kept:
+        for member in kept:
+            kept.extract(member, tmp_path)
+    return tmp_path
+
+
+def test_the_vote_file_gives_back_the_ledger_and_goes_on_counting_starts(host: Path) -> None:
+    var = host / "var/sundog"
+    store = Store(str(var / "ledger"))
+    stored = recall(store, str(var / "incarnation"), str(host / "incarnation"))
+    ledger, group = stored.ledger, stored.ledger.groups["tcp"]
+    assert (group.state, group.owner, group.epoch, group.known) == (STARTING, "n2", 4, {})
+    assert set(ledger.members) == {"n1", "n2"} and set(ledger.voters) == {"disk1", "n1", "n2"}
+    assert ledger.voters["n1"] == stored.life and ledger.format == formats.FIRST and not stored.distrust
+    assert stored.incarnation > 4096
+    store.save(stored)
+    store.close()
+    assert Store(str(var / "ledger")).load() == stored
+
+
+def test_the_configuration_that_was_in_force_is_found_and_read(host: Path) -> None:
+    cluster = load(str(host / "etc/sundog/cluster.yaml"), parameters())
+    stored = Store(str(host / "var/sundog/ledger")).load()
+    assert cluster.digest == stored.ledger.config_digest
+    bundle = Shelf(str(host / "var/sundog/bundles"), str(host / "etc/sundog")).get(cluster.digest)
+    assert bundle is not None and bundle.source == cluster.source
+
+
+def test_the_vote_disk_keeps_its_life_and_all_votes(host: Path) -> None:
+    stored = Store(str(host / "var/sundog/ledger")).load()
+    disk = SlotDisk(str(host / "disk"), "site", ("n1", "n2"), "n1", load_key(str(host / "etc/sundog/key")))
+    blocks = {block.writer: block for block in disk.exchange(None)}
+    assert disk.life == stored.ledger.voters["disk1"] and set(blocks) == {"n1", "n2"}
+    newest = max(blocks.values(), key=lambda block: (block.bal, block.version))
+    assert newest.ledger is not None and newest.ledger.version >= stored.ledger.version
+    disk.exchange(blocks["n1"])
+    disk.close()
+
+
+def test_the_places_of_vote_holders_are_known(host: Path) -> None:
+    assert Racks(str(host / "var/sundog/holders")).known == {"disk1": DiskHolder("disk1", "/dev/rdsk/c0t5d0s6")}
+
+
+def test_the_journal_goes_on(host: Path) -> None:
+    journal = Journal(str(host / "var/sundog/journal"), print)
+    assert {"LEADER-ELECTED", "JOINED", "MOVE"} <= {entry["code"] for entry in journal.last(100)}
+    journal.add("TEST", "notice", "one more")
+    assert journal.last(1)[0]["text"] == "one more"
+    journal.close()

@@ -1,0 +1,280 @@
+"""Failfast: holds the last deadline it acknowledged, over its own restart, and never lets a passed one be moved."""
+import os
+import socket
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+
+from sundog.failfast import ending, server
+from sundog.failfast.server import FMRI, Deadline, Keeper, listen, now, serve
+
+
+@pytest.fixture
+def kept(tmp_path):
+    return str(tmp_path / "deadline")
+
+
+def test_arm_and_disarm_are_acknowledged_by_their_id(kept):
+    keeper = Keeper(kept)
+    assert keeper.answer(b"arm 7 1234.500000") == b"ok 7"
+    assert keeper.at == 1234.5
+    assert keeper.answer(b"disarm 8") == b"ok 8"
+    assert keeper.at is None
+
+
+def test_the_end_of_a_host_has_a_deadline_of_its_own_and_the_first_counts(kept):
+    keeper = Keeper(kept)
+    assert keeper.answer(b"stop x1 2000.000000") == b"ok x1"
+    assert keeper.answer(b"arm 2 1234.500000") == b"ok 2"
+    assert keeper.at == 1234.5
+    keeper.answer(b"disarm 3")
+    assert keeper.at == 2000 and Keeper(kept).at == 2000
+    assert keeper.answer(b"stop x4 none") == b"ok x4"
+    assert keeper.at is None and Keeper(kept).at is None
+
+
+def test_how_it_ends_is_told_and_asked_for(kept):
+    keeper = Keeper(kept)
+    assert keeper.answer(b"expiry x1 panic") == b"ok x1"
+    assert keeper.answer(b"state x2") == b"ok x2 pid=%d expiry=panic watchdog=off" % os.getpid()
+    assert keeper.answer(b"expiry x3 halt") == b"bad expiry x3 halt"
+    assert keeper.expiry == "panic"
+
+
+@pytest.mark.parametrize("nonsense", [b"", b"arm", b"arm 1", b"arm 1 soon", b"arm 1 nan", b"arm 1 inf", b"arm 1 -5",
+                                      b"disarm", b"disarm 1 2", b"\xff\xfe", b"arm 1 0", b"stop 1", b"stop 1 -1",
+                                      b"watchdog 1", b"watchdog 1 30", b"watchdog 1 x\0000\0ipmitool", b"state",
+                                      b"watchdog 1 30\0ipmitool", b"watchdog 1 30\09\0ipmitool",
+                                      b"state 1 2"])
+def test_nonsense_is_not_acknowledged_and_changes_nothing(kept, nonsense):
+    keeper = Keeper(kept)
+    keeper.lease.set(99.0)
+    assert keeper.answer(nonsense).startswith(b"bad")
+    assert keeper.at == 99.0
+    assert keeper.watchdog.words == []
+
+
+def test_a_restarted_failfast_holds_the_deadline_again(kept):
+    Deadline(kept).set(1234.5)
+    assert Deadline(kept).at == 1234.5
+    Deadline(kept).set(None)
+    assert Deadline(kept).at is None
+
+
+def test_a_record_cut_short_is_read_as_a_short_deadline(kept):
+    Deadline(kept).set(now() + 3600)
+    with open(kept, "r+b") as file:
+        file.write(b"\x41")
+    assert Deadline(kept).at <= now() + 1.0
+
+
+class Clock:
+    def __init__(self, *instants: float) -> None:
+        self.instants = list(instants)
+
+    def __call__(self) -> float:
+        return self.instants.pop(0) if len(self.instants) > 1 else self.instants[0]
+
+
+def test_a_host_that_wakes_after_its_deadline_is_reset_before_a_longer_one_is_read(tmp_path, kept):
+    sock = listen(str(tmp_path / "failfast"))
+    keeper = Keeper(kept)
+    keeper.lease.set(100.0)
+    asker = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+    asker.sendto(b"arm 2 900.000000", str(tmp_path / "failfast"))
+    expired = []
+    serve(sock, keeper, lambda how: expired.append((how, keeper.at)), Clock(99.9, 101.0), once=True)
+    assert expired == [("panic", 100.0)]
+    asker.close()
+    sock.close()
+
+
+LIBRARY = str(Path(server.__file__).parents[2])
+
+
+class Programs:
+    """The real program, with uadmin and the paths under a directory of the test."""
+
+    def __init__(self, folder: Path) -> None:
+        self.run, self.called = folder / "run", folder / "called"
+        uadmin = folder / "uadmin"
+        uadmin.write_text(f"#!/bin/sh\necho $1 $2 >> {self.called}\n[ $2 = 7 ] || kill -9 $PPID\n")
+        uadmin.chmod(0o755)
+        self.code = (f"import sys\nfrom sundog.failfast import server as f, ending as e, main as m\n"
+                     f"e.UADMIN={str(uadmin)!r}\n"
+                     f"f.listen.__defaults__=({str(self.run / 'failfast')!r},)\n"
+                     f"f.Keeper.__init__.__defaults__=({str(self.run / 'kept')!r},)\n"
+                     f"m.only_one.__defaults__=({str(self.run / 'lock')!r},)\nsys.exit(m.main())\n")
+        self.asker = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        self.asker.bind(str(folder / "asker"))
+        self.asker.settimeout(20)
+        self.started: "list[subprocess.Popen[str]]" = []
+
+    def start(self, *arguments: str) -> "subprocess.Popen[str]":
+        self.started.append(subprocess.Popen([sys.executable, "-S", "-c", self.code, *arguments], text=True,
+                                             env={"PYTHONPATH": LIBRARY}, stdout=subprocess.PIPE,
+                                             stderr=subprocess.PIPE))
+        return self.started[-1]
+
+    def ends(self, *arguments: str) -> "tuple[int, str, str]":
+        """Exit status, output and errors of one that ends by itself."""
+        process = self.start(*arguments)
+        out, err = process.communicate(timeout=20)
+        return process.returncode, out, err
+
+    def ask(self, order: bytes) -> bytes:
+        until = time.monotonic() + 20
+        while True:
+            try:
+                self.asker.sendto(order, str(self.run / "failfast"))
+                return self.asker.recv(100)
+            except (FileNotFoundError, ConnectionRefusedError):
+                assert time.monotonic() < until, "nobody listens"
+                time.sleep(0.01)
+
+    def close(self) -> None:
+        self.asker.close()
+        for process in self.started:
+            process.kill()
+            process.communicate()
+
+
+@pytest.fixture
+def programs(tmp_path):
+    made = Programs(tmp_path)
+    yield made
+    made.close()
+
+
+@pytest.mark.parametrize(("how", "wanted"), [(b"reset", "1 1"), (b"panic", "5 1")])
+def test_the_process_resets_the_host_when_its_deadline_passes_and_not_before(programs, how, wanted):
+    process = programs.start()
+    assert programs.ask(b"expiry 1 " + how) == b"ok 1"
+    at = now() + 0.3
+    assert programs.ask(b"arm 2 %.6f" % at) == b"ok 2"
+    process.wait(20)
+    assert now() >= at
+    # Before that it has seen to it that a panic writes nothing.
+    assert programs.called.read_text().splitlines()[:2] == ["5 7", wanted]
+
+
+def test_a_second_one_says_so_and_leaves_the_first_its_socket_and_its_deadline(programs):
+    first = programs.start()
+    assert programs.ask(b"arm 1 %.6f" % (now() + 3600)) == b"ok 1"
+    status, out, err = programs.ends()
+    assert (status, out) == (1, "") and "another sundog-failfast runs on this host" in err and FMRI in err
+    assert programs.ask(b"state 2").startswith(b"ok 2 pid=%d " % first.pid)
+    assert programs.ask(b"disarm 3") == b"ok 3"
+
+
+def test_one_that_was_killed_stops_no_other_from_holding_its_deadline_again(programs):
+    for number in range(3):
+        process = programs.start()
+        assert programs.ask(b"state %d" % number).startswith(b"ok %d pid=%d " % (number, process.pid))
+        assert programs.ask(b"arm 1 %.6f" % (now() + 3600)) == b"ok 1"
+        process.kill()
+        process.wait()
+        if number:
+            assert "holding again a deadline in 3" in process.communicate()[1]
+
+
+@pytest.mark.parametrize("arguments", [("--help",), ("-h",), ("--verbose", "--help")])
+def test_help_touches_nothing(programs, arguments):
+    status, out, err = programs.ends(*arguments)
+    assert (status, err) == (0, "") and not programs.run.exists()
+    assert all(word in out for word in ("usage: sundog-failfast", "resets the host", "examples:", "exit status:"))
+
+
+@pytest.mark.parametrize("arguments", [("--version",), ("start",), ("",), ("-x", "y")])
+def test_any_other_argument_is_refused_and_touches_nothing(programs, arguments):
+    status, out, err = programs.ends(*arguments)
+    assert (status, out) == (2, "") and not programs.run.exists()
+    assert err.startswith("usage: sundog-failfast [-h]\n") and "--help" in err
+
+
+def test_a_place_that_cannot_be_written_is_told(programs):
+    programs.run.write_text("a file")
+    status, _, err = programs.ends()
+    assert status == 1 and f"{programs.run}: File exists" in err and "Traceback" not in err
+
+
+def test_it_is_made_of_the_standard_library_and_three_files(tmp_path):
+    """-S leaves only the standard library beside our own."""
+    code = ("import sys\nimport sundog.failfast.main\n"
+            "print(*sorted(name for name in sys.modules if name.split('.')[0] == 'sundog'))")
+    done = subprocess.run([sys.executable, "-S", "-c", code], env={"PYTHONPATH": LIBRARY}, stdout=subprocess.PIPE,
+                          text=True, check=True)
+    assert done.stdout.split() == ["sundog", "sundog.failfast", "sundog.failfast.ending", "sundog.failfast.main",
+                                   "sundog.failfast.server"]
+
+
+class Host:
+    """uadmin(2) of a host on which a device is being attached: A_REBOOT hangs, only A_DUMP ends it."""
+
+    def __init__(self, monkeypatch) -> None:
+        self.calls, self.pid = [], os.getpid()
+        monkeypatch.setattr(ending, "_call", self.uadmin)
+        monkeypatch.setattr(ending, "run_uadmin", lambda *words: self.calls.append(("uadmin", *words)))
+
+    def uadmin(self, command, function, mdep):
+        self.calls.append((command, function))
+        if command == 1:
+            os.read(os.pipe()[0], 1)
+
+
+def test_a_reset_that_waits_for_a_device_becomes_a_panic_at_once(monkeypatch):
+    host, ready = Host(monkeypatch), ending.Ready()
+    began = now()
+    monkeypatch.setattr(ending, "_TRY_AGAIN_S", 0.0)
+    ending.reset("reset", ready)
+    assert host.calls == [(5, 1), ("uadmin", 5, 1)] and now() - began < 0.5
+    os.kill(ready.pid, 9)
+    os.waitpid(ready.pid, 0)
+
+
+def test_who_comes_second_leaves_a_reset_to_failfast(monkeypatch):
+    host, waited = Host(monkeypatch), []
+    monkeypatch.setattr(ending.time, "sleep", waited.append)
+    ending.reset("reset")
+    assert waited == [0.1] and host.calls[0] == (5, 1)
+    ending.reset("panic")
+    assert waited == [0.1]
+
+
+def test_while_the_host_is_rebooted_past_smf_sigterm_is_the_deadline(kept, tmp_path, monkeypatch):
+    """reboot(8) and halt(8) kill failfast itself a few seconds later, before they unmount."""
+    resetting, expired = tmp_path / "resetting", []
+    monkeypatch.setattr(server, "RESETTING", str(resetting))
+    monkeypatch.setattr(server, "is_disabled", lambda wait_s: True)
+    keeper = Keeper(kept)
+    keeper.lease.set(now() + 3600)
+    server.asked_to_end(keeper, expired.append)
+    assert expired == [] and keeper.ending and keeper.at > now() + 3000
+    resetting.touch()
+    server.asked_to_end(keeper, expired.append)
+    assert expired == ["reset"] and Keeper(kept).at <= now()
+
+
+GROUPS = """
+import os, time
+from sundog.failfast import ending, server
+watchdog, ready = server.Watchdog(), ending.Ready()
+watchdog.follow(20.0, 0, ["sh", "-c", "exec sleep 5"])
+watchdog.step(100.0, True)
+until = time.monotonic() + 5
+groups = lambda: {os.getpgid(pid) for pid in (os.getpid(), ready.pid, watchdog._pid)}
+while len(groups()) < 3 and time.monotonic() < until:
+    time.sleep(0.001)
+print(len(groups()))
+os.kill(watchdog._pid, 9)
+"""
+
+
+def test_what_it_starts_is_in_process_groups_of_their_own():
+    """SMF ends the whole process group when one of it dumps core or is killed."""
+    told = subprocess.run([sys.executable, "-c", GROUPS], env={**os.environ, "PYTHONPATH": LIBRARY}, text=True,
+                          stdout=subprocess.PIPE, check=True)
+    assert told.stdout.split() == ["3"]

@@ -1,0 +1,148 @@
+"""Failfast and a controller's watchdog: strokes never delay a deadline."""
+import os
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+
+from sundog.failfast import server
+from sundog.failfast.server import Keeper, Watchdog, _wait_ms, listen, now, serve
+from unit.failfast.test_failfast import Clock, kept
+
+__all__ = ["kept"]           # fixtures
+
+
+class Controller:
+    """A stand-in for ipmitool that writes down how it was called, one line a call, and fails while `down` exists."""
+
+    def __init__(self, folder: Path) -> None:
+        self.calls, self.down = folder / "calls", folder / "down"
+        self.program = folder / "ipmitool"
+        self.program.write_text(f"#!/bin/sh\ntest -e {self.down} && exit 1\necho $* >> {self.calls}\n")
+        self.program.chmod(0o755)
+
+    def run(self, watchdog: Watchdog, at: float, held: bool) -> "list[str]":
+        """What is called from this instant on until nothing more is due."""
+        before = len(self.lines())
+        watchdog.step(at, held)
+        until = time.monotonic() + 10
+        while watchdog.busy and time.monotonic() < until:
+            watchdog.step(at, held)
+        return self.lines()[before:]
+
+    def lines(self) -> "list[str]":
+        return self.calls.read_text().splitlines() if self.calls.exists() else []
+
+
+SET, NONE, STROKE = "raw 0x06 0x24 0x04 1 0 0x10 44 1", "raw 0x06 0x24 0x04 0 0 0x10 44 1", "raw 0x06 0x22"
+
+
+def test_the_watchdog_counts_while_a_deadline_is_held_and_is_stroked_four_times_in_its_period(tmp_path):
+    controller, watchdog = Controller(tmp_path), Watchdog()
+    watchdog.follow(30.0, 0, [str(controller.program)])
+    assert controller.run(watchdog, 90.0, False) == [NONE]
+    assert controller.run(watchdog, 99.0, False) == []
+    assert controller.run(watchdog, 101.0, True) == [SET, STROKE]
+    assert watchdog.said == "counting"
+    assert controller.run(watchdog, 108.0, True) == []
+    assert controller.run(watchdog, 108.5, True) == [STROKE]
+    assert controller.run(watchdog, 116.0, False) == [NONE]
+    assert watchdog.said == "stopped"
+    assert controller.run(watchdog, 200.0, False) == []
+
+
+def test_a_controller_that_does_not_answer_is_set_anew_when_it_does(tmp_path):
+    controller, watchdog = Controller(tmp_path), Watchdog()
+    watchdog.follow(30.0, 0, [str(controller.program)])
+    controller.run(watchdog, 100.0, True)
+    controller.down.touch()
+    assert controller.run(watchdog, 108.0, True) == []
+    assert watchdog.said == "failing"
+    controller.down.unlink()
+    assert controller.run(watchdog, 109.0, True) == []
+    assert controller.run(watchdog, 111.0, True) == [SET, STROKE]
+    assert watchdog.said == "counting"
+
+
+def test_a_watchdog_that_is_taken_out_of_the_configuration_is_stopped_however_often_it_takes(tmp_path):
+    controller, watchdog = Controller(tmp_path), Watchdog()
+    watchdog.follow(30.0, 0, [str(controller.program)])
+    controller.run(watchdog, 100.0, True)
+    controller.down.touch()
+    watchdog.follow(0.0, 0, [])
+    controller.run(watchdog, 101.0, True)
+    controller.down.unlink()
+    assert controller.run(watchdog, 104.0, True) == [NONE]
+    assert controller.run(watchdog, 200.0, True) == [] and watchdog.said == "off"
+
+
+def test_an_interrupt_of_the_last_second_is_set_with_the_countdown(tmp_path):
+    controller, keeper = Controller(tmp_path), Keeper(str(tmp_path / "kept"))
+    assert keeper.answer(b"watchdog x1 30.0\0" + b"3\0" + str(controller.program).encode()) == b"ok x1"
+    assert controller.run(keeper.watchdog, 101.0, True) == ["raw 0x06 0x24 0x04 49 1 0x10 44 1", STROKE]
+
+
+@pytest.mark.parametrize(("left_s", "busy", "wait_ms"), [(0.05, True, 51), (0.05, False, 51), (5.0, True, 101),
+                                                         (5.0, False, 1001), (-0.02, True, 1), (-0.02, False, 1)])
+def test_it_waits_until_the_deadline_and_no_longer_than_until_a_child_is_looked_at(kept, left_s, busy, wait_ms):
+    keeper = Keeper(kept)
+    keeper.lease.set(4096.0)
+    keeper.watchdog._todo = ["stroke"] if busy else []
+    assert _wait_ms(keeper, 4096.0 - left_s) in (wait_ms - 1, wait_ms)
+
+
+def test_it_waits_for_a_request_alone_when_nothing_is_held_and_no_child_runs(kept):
+    keeper = Keeper(kept)
+    assert _wait_ms(keeper, 100.0) is None
+    keeper.watchdog._todo = ["stop"]
+    assert _wait_ms(keeper, 100.0) == 100
+
+
+def test_the_time_that_starting_a_child_takes_is_not_waited_again(tmp_path, kept, monkeypatch):
+    sock, keeper, waits = listen(str(tmp_path / "failfast")), Keeper(kept), []
+    keeper.lease.set(100.0)
+    monkeypatch.setattr(server, "_wait_ms", lambda keeper, instant: waits.append(instant) or 0)
+    keeper.watchdog.step = lambda instant, held: waits.append(-instant)
+    serve(sock, keeper, lambda how: None, Clock(99.0, 99.5, 100.0), once=True)
+    assert waits == [-99.0, 99.5]
+    sock.close()
+
+
+def test_a_host_is_reset_in_time_while_the_controller_keeps_ipmitool_waiting(tmp_path, kept):
+    sock, keeper, late_s = listen(str(tmp_path / "failfast")), Keeper(kept), []
+    keeper.watchdog.follow(20.0, 0, ["sh", "-c", "exec sleep 5"])
+    at = now() + 0.23
+    keeper.lease.set(at)
+    serve(sock, keeper, lambda how: late_s.append(now() - at), once=True)
+    os.kill(keeper.watchdog._pid, 9)
+    os.waitpid(keeper.watchdog._pid, 0)
+    # It was late by what was left of 100 ms: 70 ms here. A busy machine gets some leeway.
+    assert 0 <= late_s[0] < 0.05
+    sock.close()
+
+
+CLASS = """
+import os, time
+from sundog.failfast.server import Watchdog
+try:
+    os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))
+except OSError:
+    pass
+watchdog = Watchdog()
+watchdog.follow(20.0, 0, ["sh", "-c", "exec sleep 5"])
+watchdog.step(100.0, True)
+until = time.monotonic() + 5
+while os.sched_getscheduler(watchdog._pid) == os.SCHED_RR and time.monotonic() < until:
+    time.sleep(0.001)
+print(os.sched_getscheduler(watchdog._pid))
+os.kill(watchdog._pid, 9)
+"""
+
+
+def test_ipmitool_is_in_no_real_time_class():
+    library = str(Path(server.__file__).parents[2])
+    told = subprocess.run([sys.executable, "-c", CLASS], env={**os.environ, "PYTHONPATH": library}, text=True,
+                          stdout=subprocess.PIPE, check=True)
+    assert told.stdout.split() == [str(os.SCHED_OTHER)]

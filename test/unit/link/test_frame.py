@@ -1,0 +1,157 @@
+"""Frames: what goes in comes out; anything else is a FrameError with the right reason, and nothing else."""
+import json
+import zlib
+from typing import Any
+
+import pytest
+from hypothesis import assume, example, given, settings
+from hypothesis import strategies as st
+
+from sundog.core.ledger import frames
+from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger, Member
+from sundog.link.codec import LARGEST, FrameError, pack, pack_body, unpack, unpack_body
+from sundog.link.frame import NO_SESSION, Frame, cluster_id, seal, unseal
+
+KEY = bytes(range(32))
+SHOP = cluster_id("shop")
+
+names = st.text(min_size=1, max_size=12)
+texts = st.text(max_size=30)
+numbers = st.integers(0, 2**40)
+times = st.floats(allow_nan=False, allow_infinity=False)
+ballots = st.tuples(numbers, names)
+entries = st.builds(GroupEntry, state=texts, owner=st.none() | names, epoch=numbers, boot_id=texts, force=st.booleans(),
+                    why=texts, wanted=texts, target=st.none() | names,
+                    failures=st.lists(st.builds(Failure, names, numbers, texts), max_size=3).map(tuple))
+ledgers = st.builds(Ledger, numbers, numbers, texts, st.dictionaries(names, st.builds(Member, texts, numbers, texts)),
+                    st.dictionaries(names, entries, max_size=4))
+blocks = st.builds(frames.Block, names, ballots, ballots, st.none() | ledgers, numbers, numbers, numbers)
+reports = st.builds(frames.GroupReport, names, numbers, texts, texts)
+beats = st.one_of(
+    st.builds(frames.Heartbeat, numbers, times, numbers, texts, st.lists(reports, max_size=3).map(tuple),
+              st.none() | st.dictionaries(names, texts, max_size=3)),
+    st.builds(frames.Grant, numbers, times, ballots, numbers))
+bodies = st.one_of(
+    beats,
+    st.builds(frames.Refused, texts, texts, st.booleans(), texts),
+    st.builds(frames.Elected, ballots, numbers),
+    st.builds(frames.LedgerIs, ledgers, ballots),
+    st.builds(frames.Write, numbers, blocks),
+    st.builds(frames.Blocks, numbers, st.booleans(), st.lists(blocks, max_size=3).map(tuple), st.booleans(), times,
+              st.none() | times),
+    st.builds(frames.Ask, texts, texts, texts, texts, texts),
+    st.builds(frames.Told, texts, st.booleans(), texts, texts))
+sealed = st.builds(Frame, names, texts, st.integers(0, 2**32 - 1), st.binary(min_size=8, max_size=8),
+                   st.binary(min_size=8, max_size=8), numbers, st.just(b"") | bodies.map(pack_body))
+
+
+def frame(body: Any = None) -> Frame:
+    return Frame("n1", "b" * 32, 3, b"session1", NO_SESSION, 7, pack_body(body) if body else b"")
+
+
+def reason(datagram: bytes, key: bytes = KEY, cluster: bytes = SHOP) -> str:
+    with pytest.raises(FrameError) as caught:
+        unseal(datagram, cluster, key)
+    return caught.value.reason
+
+
+@given(sealed)
+def test_a_frame_comes_out_as_it_went_in(sent):
+    assert unseal(seal(sent, SHOP, KEY), SHOP, KEY) == sent
+
+
+@given(bodies)
+def test_a_body_comes_out_as_it_went_in(body):
+    assert unpack_body(pack_body(body)) == body
+
+
+@given(st.binary(max_size=300))
+@example(b"SDOG")
+@example(b"")
+def test_any_bytes_are_a_frame_error_and_nothing_else(datagram):
+    assert reason(datagram) in ("garbage", "unknown", "key")
+
+
+@given(sealed, st.data())
+def test_a_flipped_bit_anywhere_is_dropped(sent, data):
+    datagram = bytearray(seal(sent, SHOP, KEY))
+    bit = data.draw(st.integers(0, len(datagram) * 8 - 1))
+    datagram[bit // 8] ^= 1 << bit % 8
+    assert reason(bytes(datagram)) in ("garbage", "unknown", "key")
+
+
+@given(sealed, st.data())
+def test_a_frame_cut_short_is_dropped(sent, data):
+    datagram = seal(sent, SHOP, KEY)
+    assert reason(datagram[:data.draw(st.integers(0, len(datagram) - 1))]) in ("garbage", "key")
+
+
+def test_another_key_is_told_from_another_cluster():
+    assert reason(seal(frame(), SHOP, bytes(32))) == "key"
+    assert reason(seal(frame(), cluster_id("bank"), KEY)) == "unknown"
+
+
+json_values = st.recursive(st.none() | st.booleans() | st.integers() | st.floats() | texts,
+                           lambda inner: st.lists(inner, max_size=4) | st.dictionaries(texts, inner, max_size=4),
+                           max_leaves=12)
+body_names = st.sampled_from(["Heartbeat", "Grant", "Refused", "Elected", "LedgerIs", "Write", "Blocks", "Ask", "Told",
+                              "Ledger", ""])
+
+
+@given(body_names, json_values)
+def test_authentic_nonsense_is_a_frame_error_too(name, value):
+    for packed in (b"j" + json.dumps([name, value]).encode(), b"z" + zlib.compress(json.dumps([name, value]).encode())):
+        try:
+            body = unpack_body(packed)
+        except FrameError:
+            continue
+        assert type(body).__name__ == name
+
+
+@given(beats, st.none() | st.integers(0, 10), json_values)
+def test_a_beat_is_taken_or_refused_like_any_other_body(beat, spoilt, junk):
+    """What follows its first two numbers is remembered; blanks between the fields make it a text that is not."""
+    packed = pack_body(beat)
+    assume(packed[:1] == b"j")
+    name, values = json.loads(packed[1:])
+    if spoilt is not None:
+        values[spoilt % len(values)] = junk
+    outcomes = []
+    for separators in ((",", ":"), (",", ":"), (", ", ": ")):
+        try:
+            outcomes.append(unpack_body(b"j" + json.dumps([name, values], separators=separators).encode()))
+        except FrameError:
+            outcomes.append(None)
+    assert outcomes[0] == outcomes[1] == outcomes[2]
+    assert spoilt is not None or outcomes[0] == beat
+
+
+@given(st.binary(max_size=100))
+def test_an_authentic_body_of_any_bytes_is_a_frame_error(packed):
+    for form in (b"", b"j", b"z"):
+        with pytest.raises(FrameError):
+            unpack_body(form + packed)
+
+
+@pytest.mark.parametrize("text", ["[" * 100_000, "9" * 10_000, '["Told",["a",1,"b","c"]]', '["Told",["a",true,"b"]]',
+                                  '["Elected",[[1],2]]', '["Elected",[[true,"n1"],2]]', '["Grant",[1,NaN,[1,"a"],1]]',
+                                  '["Grant",[1,1e999,[1,"a"],1]]', '{"Told":1}', '["Told"]'])
+def test_what_does_not_fit_its_class_exactly_is_refused(text):
+    with pytest.raises(FrameError):
+        unpack_body(b"j" + text.encode())
+
+
+def test_a_text_that_unpacks_to_more_than_bearable_is_refused():
+    with pytest.raises(FrameError):
+        unpack_body(b"z" + zlib.compress(b" " * (LARGEST + 1)))
+
+
+@given(blocks)
+@settings(max_examples=50)
+def test_a_block_packs_and_unpacks(block):
+    assert unpack(frames.Block, pack(block)) == block
+
+
+def test_a_heartbeat_costs_little():
+    beat = frames.Heartbeat(1234, 98765.4321, 12, "00bab10c", (frames.GroupReport("web", 3, "online"),))
+    assert len(pack_body(beat)) < 100

@@ -1,0 +1,58 @@
+"""Secrets in files: what is read of them, and which files are refused."""
+import base64
+import os
+from pathlib import Path
+
+import pytest
+
+from sundog.errors import ConfigProblem
+from sundog.link.key import load_key, must_be_ours, password_of
+
+
+def kept(folder: Path, text: bytes, mode: int = 0o600) -> str:
+    file = folder / "secret"
+    file.write_bytes(text)
+    file.chmod(mode)
+    return str(file)
+
+
+@pytest.mark.parametrize("text", [b" pass word ", b" pass word \n", b" pass word \r\nmore\n"])
+def test_a_password_is_the_first_line_with_its_blanks(tmp_path: Path, text: bytes) -> None:
+    """As ipmitool reads the same file."""
+    assert password_of(kept(tmp_path, text)) == " pass word "
+
+
+@pytest.mark.parametrize(("text", "mode", "said"), [
+    (b"sesame\n", 0o640, "mode 0640 lets others than its owner use it; chmod 600 "),
+    (b"", 0o600, "its first line is empty; write the password into it"),
+    (b"\nsesame", 0o600, "its first line is empty"),
+    (b"\xff\n", 0o600, "it is not UTF-8")])
+def test_a_password_file_that_is_of_no_use_is_refused(tmp_path: Path, text: bytes, mode: int, said: str) -> None:
+    with pytest.raises(ConfigProblem, match=f"password file {tmp_path}/secret: {said}"):
+        password_of(kept(tmp_path, text, mode))
+
+
+@pytest.mark.parametrize(("text", "mode", "said"), [
+    (base64.b64encode(bytes(32)), 0o604, "mode 0604 lets others than its owner use it; chmod 600 "),
+    (base64.b64encode(bytes(31)), 0o600, "31 bytes, not 32; make one with: "), (b"?", 0o600, "not base64; make one")])
+def test_a_key_file_that_is_of_no_use_is_refused(tmp_path: Path, text: bytes, mode: int, said: str) -> None:
+    with pytest.raises(ConfigProblem, match=f"key file {tmp_path}/secret: {said}"):
+        load_key(kept(tmp_path, text, mode))
+    assert load_key(kept(tmp_path, base64.b64encode(bytes(32)) + b"\n")) == bytes(32)
+
+
+def test_a_secret_that_is_not_there_is_said_with_how_to_make_it(tmp_path: Path) -> None:
+    with pytest.raises(ConfigProblem, match="No such file or directory; make one with: .*openssl rand"):
+        load_key(str(tmp_path / "key"))
+    with pytest.raises(ConfigProblem, match="No such file or directory; write the password into it"):
+        password_of(str(tmp_path / "password"))
+
+
+def test_a_key_file_of_another_user_is_told_from_our_own(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    path = kept(tmp_path, base64.b64encode(bytes(32)))
+    os.chown(path, 4711, -1) if os.geteuid() == 0 else monkeypatch.setattr(os, "geteuid", lambda: 4711)
+    with pytest.raises(ConfigProblem, match=f"key file {path} belongs to user .*, who can read it; chown root {path}"):
+        must_be_ours(path)
+    monkeypatch.setattr(os, "geteuid", lambda: os.stat(path).st_uid)
+    must_be_ours(path)
+    must_be_ours(str(tmp_path / "none"))
