@@ -1,0 +1,92 @@
+"""The console's application, and the HTTPS server that runs it."""
+import asyncio
+import socket
+import ssl
+from typing import Any, List, Optional
+
+import uvicorn
+from starlette.applications import Starlette
+from starlette.exceptions import HTTPException
+from starlette.middleware import Middleware
+from starlette.requests import Request
+from starlette.responses import Response
+from uvicorn.protocols.http.h11_impl import H11Protocol
+
+from sundog.console import api, metrics, pages
+from sundog.console.builder import routes as builder
+from sundog.console.guard import Guard
+from sundog.console.login import routes as login
+from sundog.console.state import Console, Refusal
+
+MOST_CONNECTIONS = 512
+MOST_OF_AN_ADDRESS = 128
+REQUEST_WITHIN_S = 30.0
+
+
+def application(console: Console) -> Starlette:
+    app = Starlette(routes=[*login.routes(), *api.routes(), *metrics.routes(), *builder.routes(), *pages.routes()],
+                    middleware=[Middleware(Guard)], exception_handlers={HTTPException: _refused, Exception: _defect})
+    app.router.redirect_slashes = False
+    app.state.console = console
+    return app
+
+
+async def _refused(request: Request, error: Any) -> Response:
+    response = Refusal(error.status_code, error.detail, "GET /api/v1/openapi.json describes the API").response()
+    response.headers.update(error.headers or {})
+    return response
+
+
+async def _defect(request: Request, error: Exception) -> Response:
+    return Refusal(500, "a defect of the console has ended the request", "see 'svcs -L sundog/console'").response()
+
+
+class _Connection(H11Protocol):
+    """uvicorn by itself waits for ever for a request, and lets one address take all connections."""
+
+    def connection_made(self, transport: Any) -> None:
+        super().connection_made(transport)
+        self._patience = self.loop.call_later(REQUEST_WITHIN_S, self._overdue)
+        addresses = [one.client and one.client[0] for one in self.connections if isinstance(one, _Connection)]
+        if addresses.count(self.client and self.client[0]) > MOST_OF_AN_ADDRESS:
+            transport.abort()
+
+    def on_response_complete(self) -> None:
+        self._patience.cancel()
+        self._patience = self.loop.call_later(REQUEST_WITHIN_S, self._overdue)
+        super().on_response_complete()
+
+    def connection_lost(self, exc: Optional[Exception]) -> None:
+        self._patience.cancel()
+        super().connection_lost(exc)
+
+    def _overdue(self) -> None:
+        if self.cycle is None or self.cycle.response_complete or self.cycle.more_body:
+            self.transport.abort()
+
+
+class Server(uvicorn.Server):
+    def __init__(self, console: Console, certificate: ssl.SSLContext) -> None:
+        super().__init__(uvicorn.Config(
+            application(console), http=_Connection, ws="none", lifespan="off", log_config=None, access_log=False,
+            proxy_headers=False, server_header=False, limit_concurrency=MOST_CONNECTIONS, timeout_graceful_shutdown=2))
+        self.config.load()
+        # The key was read as root, and its file may be closed to this process now.
+        self.config.ssl = certificate
+        self._console = console
+
+    async def live(self, listener: socket.socket) -> None:
+        """Until `should_exit`, which SIGTERM sets. A feed that fails ends the console, and SMF restarts it."""
+        tasks = [asyncio.ensure_future(work) for work in (
+            self.serve([listener]), *(feed.follow() for feed in self._console.feeds.values()))]
+        try:
+            await next(iter(asyncio.as_completed(tasks)))
+        finally:
+            for task in tasks:
+                task.cancel()
+
+    async def shutdown(self, sockets: Optional[List[socket.socket]] = None) -> None:
+        # Streams never end by themselves.
+        for connection in list(self.server_state.connections):
+            connection.transport.abort()
+        await super().shutdown(sockets)

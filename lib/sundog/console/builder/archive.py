@@ -1,0 +1,53 @@
+"""A draft as a file to take away, and back: a tar archive, or a single text. Nothing touches the disk."""
+import codecs
+import io
+import tarfile
+import time
+from pathlib import PurePosixPath
+from typing import Dict, Mapping
+
+from sundog.config.fields import quoted
+from sundog.config.install import FILE, PRIVATE, place
+from sundog.config.load import MAX_FILE_BYTES
+from sundog.errors import ConfigProblem
+
+
+def packed(draft: Mapping[str, str]) -> bytes:
+    """Raises ConfigProblem for a name that would be unpacked outside of the folder."""
+    buffer = io.BytesIO()
+    with tarfile.open(fileobj=buffer, mode="w") as archive:
+        for name, text in draft.items():
+            place(".", name)
+            member, raw = tarfile.TarInfo(name), text.encode()
+            member.size, member.mode, member.mtime = len(raw), PRIVATE, int(time.time())
+            archive.addfile(member, io.BytesIO(raw))
+    return buffer.getvalue()
+
+
+def unpacked(name: str, raw: bytes) -> Dict[str, str]:
+    """The texts in an uploaded file; a YAML file of any name is cluster.yaml. Raises ConfigProblem."""
+    if not name.lower().endswith(".tar"):
+        return {FILE if name.lower().endswith((".yaml", ".yml")) else name: _text(name, raw)}
+    try:
+        with tarfile.open(fileobj=io.BytesIO(raw), mode="r:") as archive:
+            members = {PurePosixPath(one.name): raw[one.offset_data:one.offset_data + one.size]
+                       for one in archive if one.isfile()}
+    except tarfile.TarError as error:
+        raise ConfigProblem(f"{quoted(name)} is no tar archive", "make it with 'tar cf', uncompressed") from error
+    tops = sorted((path.parent for path in members if path.name == FILE), key=lambda path: len(path.parts))
+    if not tops:
+        raise ConfigProblem(f"{quoted(name)} has no {FILE}", "is it the right file?")
+    # macOS adds a ._NAME with the attributes of each file.
+    return {str(path.relative_to(tops[0])): _text(str(path), content) for path, content in members.items()
+            if tops[0] in path.parents and not path.name.startswith("._")}
+
+
+def _text(name: str, raw: bytes) -> str:
+    if len(raw) > MAX_FILE_BYTES:
+        raise ConfigProblem(f"{quoted(name)} is larger than {MAX_FILE_BYTES >> 10} KiB", "is it the right file?")
+    try:
+        text = raw.decode("utf-16" if raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
+    except UnicodeDecodeError as error:
+        line = raw.count(b"\n", 0, error.start) + 1
+        raise ConfigProblem(f"{quoted(name)} is not UTF-8 on line {line}", "save it as UTF-8") from error
+    return text.replace("\r\n", "\n").replace("\r", "\n")

@@ -1,0 +1,91 @@
+"""The builder's part of the web API. The browser holds the draft and sends it along; no cluster is asked."""
+import base64
+from typing import Any, Callable, Dict, List, Mapping
+
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+from starlette.responses import JSONResponse, Response
+from starlette.routing import BaseRoute, Route
+
+from sundog.config import json_schema, schema
+from sundog.config.install import FILE
+from sundog.config.tree import MAX_DEPTH
+from sundog.console.builder import archive, drafts, edit
+from sundog.console.state import body
+from sundog.control.operations import TEXT, TEXTS, BadRequest, value_of
+from sundog.errors import SundogError
+from sundog.resource import parameters
+
+Words = Mapping[str, Any]
+Answer = Dict[str, Any]
+
+
+def routes() -> List[BaseRoute]:
+    return [_route(name, work) for name, work in (("schema", _schema), ("check", _check), ("edit", _edit),
+                                                  ("merge", _merge), ("import", _import), ("export", _export))]
+
+
+def _route(name: str, work: Callable[[Words], Answer]) -> Route:
+    async def endpoint(request: Request) -> Response:
+        words = await body(request)
+        try:
+            # A large draft takes a second to read, and the event streams must go on meanwhile.
+            return JSONResponse({"ok": True, **await run_in_threadpool(work, words)})
+        except SundogError as error:
+            return JSONResponse({"ok": False, "error": error.what, "remedy": error.remedy}, 400)
+        except UnicodeEncodeError:
+            return JSONResponse({"ok": False, "error": "the text has half a character", "remedy": "remove it"}, 400)
+
+    return Route(f"/api/v1/builder/{name}", endpoint, methods=["POST"])
+
+
+def _schema(words: Words) -> Answer:
+    return {"schema": json_schema.document(schema.cluster(parameters()), FILE)}
+
+
+def _check(words: Words) -> Answer:
+    draft = _draft(words)
+    return {**drafts.checked(draft), "difference": drafts.difference(value_of("base", TEXTS, words), draft)}
+
+
+def _edit(words: Words) -> Answer:
+    source, path, value = value_of("source", TEXT, words), words.get("path"), words.get("value")
+    if not isinstance(path, list) or len(path) > MAX_DEPTH or any(type(step) not in (str, int) for step in path):
+        raise BadRequest("path is no list of keys and indexes")
+    if value is not None and not _is_value(value, MAX_DEPTH):
+        raise BadRequest("value is not made of texts, lists and mappings")
+    if "name" in words:
+        source, path = edit.renamed(source, path, value_of("name", TEXT, words)), [*path[:-1], words["name"]]
+    else:
+        source = edit.with_value(source, path, value)
+    return {"source": source, "line": edit.line_of(edit.root_of(source), path)}
+
+
+def _merge(words: Words) -> Answer:
+    draft, conflicts = drafts.merged(_draft(words, "base"), _draft(words), _draft(words, "theirs"))
+    return {"draft": draft, "conflicts": conflicts}
+
+
+def _import(words: Words) -> Answer:
+    try:
+        raw = base64.b64decode(value_of("content", TEXT, words), validate=True)
+    except ValueError as error:
+        raise BadRequest("content is not base64") from error
+    return {"files": archive.unpacked(value_of("name", TEXT, words), raw)}
+
+
+def _export(words: Words) -> Answer:
+    return {"content": base64.b64encode(archive.packed(_draft(words))).decode()}
+
+
+def _draft(words: Words, key: str = "draft") -> drafts.Draft:
+    draft: drafts.Draft = value_of(key, TEXTS, words)
+    if FILE not in draft:
+        raise BadRequest(f"{key} has no {FILE}")
+    return draft
+
+
+def _is_value(value: Any, depth: int) -> bool:
+    if isinstance(value, (dict, list)) and depth:
+        return all(_is_value(child, depth - 1) for child in (value.values() if isinstance(value, dict) else value))
+    return isinstance(value, str)

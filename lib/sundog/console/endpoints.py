@@ -1,0 +1,140 @@
+"""Ways to a coordinator: its control socket on this host, or the console of its host. Both speak JSON lines."""
+import asyncio
+import json
+import os
+import socket
+import ssl
+from contextlib import asynccontextmanager
+from typing import Any, AsyncIterator, Awaitable, Dict, Iterable, Mapping, Tuple, TypeVar
+from urllib.parse import urlsplit
+
+from sundog.errors import SundogError
+
+PORT = 3123
+LONGEST_LINE = 32 << 20
+CONNECT_S = 3.0
+
+T = TypeVar("T")
+Answer = Dict[str, Any]
+Streams = Tuple[asyncio.StreamReader, asyncio.StreamWriter]
+
+
+class Unreachable(SundogError):
+    """No answer came."""
+
+
+class NotSent(Unreachable):
+    """The request has not reached a coordinator, so another one may be asked."""
+
+
+async def within(work: Awaitable[T], limit_s: float) -> T:
+    """As asyncio.wait_for, which before Python 3.12 may lose a cancellation."""
+    task = asyncio.ensure_future(work)
+    try:
+        await asyncio.wait({task}, timeout=limit_s)
+        if not task.done():
+            raise asyncio.TimeoutError
+        return task.result()
+    finally:
+        drop([task])
+
+
+def drop(tasks: "Iterable[asyncio.Future[Any]]") -> None:
+    """Cancel them; how they end is of no interest."""
+    for task in tasks:
+        task.add_done_callback(lambda ended: ended.cancelled() or ended.exception())
+        task.cancel()
+
+
+class Endpoint:
+    name: str
+    remedy: str
+
+    async def connect(self) -> Streams:
+        raise NotImplementedError
+
+    async def send(self, line: bytes, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        writer.write(line)
+
+    @asynccontextmanager
+    async def open(self, request: Mapping[str, Any]) -> AsyncIterator[asyncio.StreamReader]:
+        """Send the request; `next` reads its answers. Raises Unreachable."""
+        try:
+            reader, writer = await within(self.connect(), CONNECT_S)
+        except (OSError, asyncio.TimeoutError) as error:
+            raise NotSent(f"{self.name} does not answer: {_cause(error)}", self.remedy) from None
+        try:
+            await self.send(json.dumps(request).encode() + b"\n", reader, writer)
+            yield reader
+        finally:
+            writer.transport.abort()
+
+    async def next(self, reader: asyncio.StreamReader) -> Answer:
+        """Raises Unreachable."""
+        try:
+            answer = json.loads(await reader.readline())
+        except (OSError, ValueError):
+            answer = None
+        if not isinstance(answer, dict):
+            raise Unreachable(f"{self.name} has closed the connection", self.remedy)
+        return answer
+
+    async def ask(self, request: Mapping[str, Any], within_s: float) -> Answer:
+        """The last line of the answer; those before it are in `entries` or `lines`. Raises Unreachable."""
+        try:
+            return await within(self._gather(request), within_s)
+        except asyncio.TimeoutError:
+            raise Unreachable(f"{self.name} has not answered within {within_s:g} s", self.remedy) from None
+
+    async def _gather(self, request: Mapping[str, Any]) -> Answer:
+        before: Answer = {"entries": []} if request["op"] == "log" else {}
+        async with self.open(request) as reader:
+            while "ok" not in (line := await self.next(reader)):
+                before.setdefault("entries" if "entry" in line else "lines", []).append(line.get("entry", line))
+        return {**before, **line}
+
+
+class Local(Endpoint):
+    name, remedy = "the coordinator", "see 'svcs -x sundog/coordinator' on its host"
+
+    def __init__(self, path: str) -> None:
+        self.path = path
+
+    async def connect(self) -> Streams:
+        return await asyncio.open_unix_connection(self.path, limit=LONGEST_LINE)
+
+
+class Remote(Endpoint):
+    remedy = "see 'svcs -x sundog/console' on that host, and console.yaml on both"
+
+    def __init__(self, url: str, cluster: str, token: str, trust: ssl.SSLContext) -> None:
+        self.name, self._url, self._cluster, self._token, self._trust = str(url), urlsplit(url), cluster, token, trust
+
+    async def connect(self) -> Streams:
+        return await asyncio.open_connection(self._url.hostname, self._url.port or PORT, ssl=self._trust,
+                                             limit=LONGEST_LINE)
+
+    async def send(self, line: bytes, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        # With HTTP/1.0 the body comes without chunks, as the lines of the control socket do.
+        writer.write(f"POST /api/v1/relay/{self._cluster} HTTP/1.0\r\nHost: {self._url.netloc}\r\n"
+                     f"Authorization: Bearer {self._token}\r\nContent-Type: application/json\r\n"
+                     f"Content-Length: {len(line)}\r\n\r\n".encode() + line)
+        try:
+            head = await within(reader.readuntil(b"\r\n\r\n"), 10 * CONNECT_S)
+            if head.split()[1:2] != [b"200"]:
+                refusal = await within(self.next(reader), CONNECT_S)
+                raise NotSent(f"{self.name}: {refusal.get('error')}", str(refusal.get("remedy", "")))
+        except (OSError, EOFError, asyncio.LimitOverrunError, asyncio.TimeoutError) as error:
+            raise Unreachable(f"{self.name} does not answer: {_cause(error)}", self.remedy) from None
+
+
+def _cause(error: Exception) -> str:
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return f"its certificate is not trusted by ca_file ({error.verify_message})"
+    if isinstance(error, socket.gaierror):
+        return "its name cannot be resolved"
+    if isinstance(error, (FileNotFoundError, ConnectionRefusedError)):
+        return "it does not run, or listens elsewhere"
+    if isinstance(error, OSError) and not isinstance(error, ssl.SSLError) and (error.errno or 0) > 0:
+        return os.strerror(error.errno or 0)
+    return str(error) or "timed out"

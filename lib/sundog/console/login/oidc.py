@@ -1,0 +1,134 @@
+"""OpenID Connect: the authorisation code flow with PKCE, as a confidential client. Blocking.
+
+The ID token comes straight from the provider over verified TLS, which OpenID Connect Core 3.1.3.7 accepts in place of
+its signature. So no compiled cryptography is needed. A token from the browser is never taken.
+"""
+import base64
+import hashlib
+import http.client
+import json
+import time
+from typing import Any, Dict, Mapping, Optional
+from urllib.parse import quote_plus, urlencode, urlsplit
+
+from sundog.console.settings import Provider
+from sundog.errors import SundogError
+
+CALLBACK = "/login/oidc/callback"
+_WITHIN_S = 10.0
+_SKEW_S = 60.0
+_DISCOVERY_KEPT_S = 3600.0
+_LONGEST = 1 << 20
+
+
+def _digest(text: str) -> str:
+    return base64.urlsafe_b64encode(hashlib.sha256(text.encode()).digest()).rstrip(b"=").decode()
+
+
+def state_of(seed: str) -> str:
+    """State, nonce and verifier all come from a random seed, which only the browser's cookie holds."""
+    return _digest(f"state {seed}")
+
+
+class Client:
+    """Every method raises SundogError."""
+
+    def __init__(self, provider: Provider) -> None:
+        self._provider = provider
+        self._discovered: Dict[str, Any] = {}
+        self._discovered_at = float("-inf")
+
+    def login_url(self, seed: str) -> str:
+        url = self._endpoint("authorization")
+        return url + ("&" if "?" in url else "?") + urlencode({
+            "response_type": "code", "client_id": self._provider.client_id, "scope": "openid email profile",
+            "redirect_uri": self._provider.console_url + CALLBACK, "state": state_of(seed),
+            "nonce": _digest(f"nonce {seed}"), "code_challenge": _digest(_digest(f"verifier {seed}")),
+            "code_challenge_method": "S256"})
+
+    def user(self, seed: str, code: str) -> str:
+        """The account of who has logged in at the provider."""
+        provider, tokens = self._provider, self._redeem(seed, code)
+        claims = self._claims(str(tokens.get("id_token")), seed)
+        if provider.claim not in claims:
+            more = self._fetch(self._endpoint("userinfo"), {"Authorization": f"Bearer {tokens.get('access_token')}"})
+            if more.get("sub") != claims["sub"]:
+                raise SundogError("the provider's userinfo is about another user than its ID token")
+            claims = more
+        name = claims.get(provider.claim)
+        if not isinstance(name, str):
+            raise SundogError(f"the provider tells no '{provider.claim}'", "set oidc.claim in console.yaml")
+        users = provider.users
+        if provider.claim == "email":
+            if claims.get("email_verified") not in (True, "true"):
+                raise SundogError(f"the provider has not verified {name}", "verify it there, or use 'claim: sub'")
+            name, users = name.lower() if name.isascii() else name, {one.lower(): users[one] for one in users}
+        if name not in users:
+            raise SundogError(f"{name} has no account here", "root adds it to oidc.users in console.yaml")
+        return users[name]
+
+    def _redeem(self, seed: str, code: str) -> Dict[str, Any]:
+        provider, url = self._provider, self._endpoint("token")
+        form = {"grant_type": "authorization_code", "code": code, "redirect_uri": provider.console_url + CALLBACK,
+                "code_verifier": _digest(f"verifier {seed}")}
+        headers = {"Content-Type": "application/x-www-form-urlencoded"}
+        methods = self._discovered.get("token_endpoint_auth_methods_supported")
+        if not methods or "client_secret_basic" in methods:
+            pair = f"{quote_plus(provider.client_id)}:{quote_plus(provider.secret)}"
+            headers["Authorization"] = "Basic " + base64.b64encode(pair.encode()).decode()
+        else:
+            form.update(client_id=provider.client_id, client_secret=provider.secret)
+        return self._fetch(url, headers, urlencode(form))
+
+    def _claims(self, token: str, seed: str) -> Dict[str, Any]:
+        client = self._provider.client_id
+        try:
+            _, payload, _ = token.split(".")
+            claims = dict(json.loads(base64.urlsafe_b64decode(payload + "==")))
+            audience = claims["aud"] if isinstance(claims["aud"], list) else [claims["aud"]]
+            party = claims.get("azp", client if len(audience) == 1 else None)
+            faults = {"is of another issuer": claims["iss"] != self._discovered["issuer"],
+                      "is for another client": client not in audience or party != client,
+                      "has expired, by the clock of this host": not time.time() < claims["exp"] + _SKEW_S,
+                      "is of another login": claims.get("nonce") != _digest(f"nonce {seed}"),
+                      "names nobody": not claims["sub"]}
+        except (ValueError, KeyError, TypeError):
+            raise SundogError("the provider's ID token is missing, encrypted or incomplete") from None
+        for fault, found in faults.items():
+            if found:
+                raise SundogError(f"the provider's ID token {fault}")
+        return claims
+
+    def _endpoint(self, name: str) -> str:
+        issuer = self._provider.issuer.rstrip("/")
+        if time.monotonic() > self._discovered_at + _DISCOVERY_KEPT_S:
+            found = self._fetch(issuer + "/.well-known/openid-configuration", {})
+            if str(found.get("issuer")).rstrip("/") != issuer:
+                raise SundogError(f"the provider calls itself {found.get('issuer')}", "set oidc.issuer in console.yaml")
+            self._discovered, self._discovered_at = found, time.monotonic()
+        url = str(self._discovered.get(f"{name}_endpoint"))
+        if not url.startswith("https://"):
+            raise SundogError(f"{issuer} names no {name} endpoint with HTTPS")
+        return url
+
+    def _fetch(self, url: str, headers: Mapping[str, str], form: Optional[str] = None) -> Dict[str, Any]:
+        """No redirection is followed: it would carry the secret elsewhere."""
+        try:
+            parts = urlsplit(url)
+            connection = http.client.HTTPSConnection(parts.netloc, timeout=_WITHIN_S, context=self._provider.trust)
+            try:
+                connection.request("POST" if form else "GET", parts._replace(scheme="", netloc="").geturl(), form,
+                                   {"Accept": "application/json", **headers})
+                response = connection.getresponse()
+                text = response.read(_LONGEST)
+            finally:
+                connection.close()
+        except (OSError, ValueError, http.client.HTTPException) as error:
+            raise SundogError(f"{url} does not answer: {error}", "check oidc.issuer and oidc.ca_file") from None
+        try:
+            answer = dict(json.loads(text))
+        except (ValueError, TypeError):
+            answer = {"error": "no JSON object"}
+        if response.status != 200 or "error" in answer:
+            raise SundogError(f"{url} answers {response.status}: {answer.get('error')}", "check oidc in console.yaml")
+        return answer

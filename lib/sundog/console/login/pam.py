@@ -1,0 +1,60 @@
+"""A password checked by pam(3PAM). The bindings on PyPI know Linux's layout of messages only."""
+import ctypes
+import sys
+from ctypes import POINTER, byref, c_char_p, c_int, c_size_t, c_void_p
+from typing import Any, List
+
+SERVICE = b"sundog"
+_TTY, _RHOST = 3, 4
+_PROMPT_ECHO_OFF, _PROMPT_ECHO_ON = 1, 2
+_DISALLOW_NULL_AUTHTOK = 1
+_SUN = sys.platform.startswith("sunos")
+_CONV_ERR = 6 if _SUN else 19
+
+
+class Message(ctypes.Structure):
+    _fields_ = [("style", c_int), ("text", c_char_p)]
+
+
+class _Response(ctypes.Structure):
+    _fields_ = [("text", c_void_p), ("code", c_int)]
+
+
+_Converse = ctypes.CFUNCTYPE(c_int, c_int, POINTER(POINTER(Message)), POINTER(POINTER(_Response)), c_void_p)
+
+
+class _Conversation(ctypes.Structure):
+    _fields_ = [("converse", _Converse), ("argument", c_void_p)]
+
+
+def styles(count: int, messages: Any, sun: bool = _SUN) -> List[int]:
+    """Solaris passes a pointer to an array, Linux-PAM an array of pointers."""
+    return [(messages[0][index] if sun else messages[index][0]).style for index in range(count)]
+
+
+def objection(user: str, password: str, address: str) -> str:
+    """Why PAM refuses the password or the account; "": it accepts both. Takes root. Raises OSError."""
+    libc, pam = ctypes.CDLL(None), ctypes.CDLL("libpam.so.1" if _SUN else "libpam.so.0", ctypes.RTLD_GLOBAL)
+    libc.calloc.restype, libc.strdup.restype, pam.pam_strerror.restype = POINTER(_Response), c_void_p, c_char_p
+    secret = password.encode()
+
+    def converse(count: int, messages: Any, responses: Any, argument: Any) -> int:
+        asked = styles(count, messages)
+        if _PROMPT_ECHO_ON in asked:
+            return _CONV_ERR
+        # PAM frees these.
+        responses[0] = libc.calloc(c_size_t(count), c_size_t(ctypes.sizeof(_Response)))
+        for index, style in enumerate(asked):
+            if style == _PROMPT_ECHO_OFF:
+                responses[0][index].text = libc.strdup(secret)
+        return 0
+
+    handle, conversation = c_void_p(), _Conversation(_Converse(converse), None)
+    if pam.pam_start(SERVICE, user.encode(), byref(conversation), byref(handle)) != 0:
+        return "PAM cannot be started"
+    status = (pam.pam_set_item(handle, _RHOST, address.encode()) or pam.pam_set_item(handle, _TTY, SERVICE)
+              or pam.pam_authenticate(handle, _DISALLOW_NULL_AUTHTOK)
+              or pam.pam_acct_mgmt(handle, _DISALLOW_NULL_AUTHTOK))
+    said = (pam.pam_strerror(handle, status) or b"refused").decode(errors="replace") if status else ""
+    pam.pam_end(handle, status)
+    return said

@@ -1,0 +1,138 @@
+"""Logging in and out."""
+import asyncio
+import math
+import secrets
+from typing import List
+from urllib.parse import urlsplit
+
+from starlette.requests import Request
+from starlette.responses import PlainTextResponse, RedirectResponse, Response
+from starlette.routing import Route
+
+from sundog.console.login import oidc
+from sundog.console.login.sessions import COOKIE, Session
+from sundog.console.settings import PASSWORD
+from sundog.console.state import Refusal, address_of, answered, body, console_of, same
+from sundog.control.rights import Rights
+from sundog.errors import SundogError
+from sundog.solaris.rbac import is_user_name
+
+LONGEST_PASSWORD = 511                  # bytes: PAM_MAX_RESP_SIZE
+_SEED = "__Host-sundog-login"
+_SEED_S = 600
+
+
+def routes() -> List[Route]:
+    return [Route("/api/v1/session", show), Route("/api/v1/session", log_in, methods=["POST"]),
+            Route("/api/v1/session", log_out, methods=["DELETE"]),
+            Route("/login/oidc", to_provider), Route(oidc.CALLBACK, from_provider)]
+
+
+async def show(request: Request) -> Response:
+    session = request.state.session
+    rights = await console_of(request).rights(session.user)
+    return answered({"ok": True, "user": session.user, "csrf": session.csrf,
+                     "rights": {name: (one or Rights()).plain() for name, one in rights.items()}})
+
+
+async def log_in(request: Request) -> Response:
+    console, address = console_of(request), address_of(request)
+    if PASSWORD not in console.settings.logins:
+        raise console.login_needed("this console takes no passwords", "see 'logins' in console.yaml")
+    # A form of another site cannot send this type.
+    if request.headers.get("content-type", "").partition(";")[0].strip().lower() != "application/json":
+        raise Refusal(415, "a login is sent with Content-Type: application/json")
+    words = await body(request)
+    user, password = words.get("user"), words.get("password")
+    if not isinstance(user, str) or not isinstance(password, str):
+        raise Refusal(400, "a login has a user and a password")
+    user = user.strip() if is_user_name(user.strip()) else "(no name)"
+    _attempt(request, user)
+    sound = password.encode(errors="ignore")
+    possible = is_user_name(user) and 0 < len(sound) <= LONGEST_PASSWORD and sound.decode() == password \
+        and "\0" not in password
+    try:
+        objection = await console.passwords(user, password, address) if possible else "impossible name or password"
+    except SundogError as error:
+        console.tell("LOGIN-FAILED", "warning", error.what, user, address)
+        raise Refusal(503, error.what, error.remedy) from None
+    if objection:
+        console.tell("LOGIN-FAILED", "warning", objection, user, address)
+        raise console.login_needed("the user or the password is wrong, or the account is closed", "try again")
+    console.attempts.succeeded(user, address)
+    session = await _begin(request, user, "by password")
+    return _with_cookie(await show(request), session)
+
+
+async def log_out(request: Request) -> Response:
+    console, response = console_of(request), answered({"ok": True})
+    console.sessions.end(request.state.session)
+    console.wake()
+    console.tell("LOGOUT", "notice", "logged out", request.state.session.user, address_of(request))
+    response.delete_cookie(COOKIE, secure=True, httponly=True, samesite="strict")
+    return response
+
+
+async def to_provider(request: Request) -> Response:
+    client, provider, seed = _client(request), console_of(request).settings.provider, secrets.token_urlsafe(32)
+    assert provider is not None
+    if request.headers.get("host") != urlsplit(provider.console_url).netloc and "here" not in request.query_params:
+        # The cookie must be set under the name to which the provider sends the browser back.
+        return RedirectResponse(f"{provider.console_url}/login/oidc?here=1", 303)
+    try:
+        response = RedirectResponse(await asyncio.to_thread(client.login_url, seed), 303)
+    except SundogError as error:
+        return PlainTextResponse(f"The login has failed: {error}\n", 502)
+    # Lax, because the browser comes back from another site.
+    response.set_cookie(_SEED, seed, max_age=_SEED_S, secure=True, httponly=True, samesite="lax")
+    return response
+
+
+async def from_provider(request: Request) -> Response:
+    console, client, address = console_of(request), _client(request), address_of(request)
+    seed, query = request.cookies.get(_SEED, ""), request.query_params
+    _attempt(request, f"(oidc {address})")
+    try:
+        if not seed or not same(query.get("state", ""), oidc.state_of(seed)):
+            raise SundogError("it was not begun in this browser within ten minutes", "open the console and log in")
+        if "code" not in query:
+            raise SundogError(f"the provider says: {query.get('error', 'nothing')[:200]}")
+        user = await asyncio.to_thread(client.user, seed, query["code"])
+        console.attempts.succeeded(f"(oidc {address})", address)
+        response = _with_cookie(RedirectResponse("/", 303), await _begin(request, user, "by OpenID Connect"))
+    except SundogError as error:
+        if not isinstance(error, Refusal):
+            console.tell("LOGIN-FAILED", "warning", error.what, "", address)
+        response = PlainTextResponse(f"The login has failed: {error}\n".encode(errors="replace"), 403)
+    response.delete_cookie(_SEED, secure=True, httponly=True)
+    return response
+
+
+def _client(request: Request) -> oidc.Client:
+    client = console_of(request).oidc
+    if client is None:
+        raise Refusal(404, "this console has no OpenID Connect", "see 'oidc' in console.yaml")
+    return client
+
+
+def _attempt(request: Request, user: str) -> None:
+    wait_s = math.ceil(console_of(request).attempts.begin(user, address_of(request)))
+    if wait_s:
+        raise Refusal(429, "too many logins have failed", f"try again in {wait_s} s", wait_s=wait_s)
+
+
+async def _begin(request: Request, user: str, how: str) -> Session:
+    console = console_of(request)
+    if not await console.rights(user):
+        console.tell("LOGIN-FAILED", "warning", "no rights in any cluster", user, address_of(request))
+        raise Refusal(403, f"{user} has no rights in any cluster", f"root allows it by: sundog allow {user} --read")
+    if request.state.session is not None:
+        console.sessions.end(request.state.session)
+    session = request.state.session = console.sessions.begin(user)
+    console.tell("LOGIN", "notice", f"logged in {how}", user, address_of(request))
+    return session
+
+
+def _with_cookie(response: Response, session: Session) -> Response:
+    response.set_cookie(COOKIE, session.key, secure=True, httponly=True, samesite="strict")
+    return response

@@ -1,0 +1,48 @@
+"""Sessions, in memory: a restart of the console ends them."""
+import secrets
+import time
+from dataclasses import dataclass
+from typing import Callable, Dict, Optional
+
+#: A browser takes a cookie of this name only over HTTPS, and for this host alone.
+COOKIE = "__Host-sundog"
+MOST_OF_A_USER = 20
+
+
+@dataclass
+class Session:
+    """One made for a bearer token has no `key`, and lasts for its request."""
+    user: str
+    key: str = ""
+    csrf: str = ""
+    began_at: float = 0.0
+    used_at: float = 0.0
+
+
+class Sessions:
+    def __init__(self, idle_s: float, longest_s: float, clock: Callable[[], float] = time.monotonic) -> None:
+        self._idle_s, self._longest_s, self._clock = idle_s, longest_s, clock
+        self.open: Dict[str, Session] = {}
+
+    def begin(self, user: str) -> Session:
+        self.open = {key: one for key, one in self.open.items() if self.lasts(one)}
+        own = [one for one in self.open.values() if one.user == user]
+        if len(own) >= MOST_OF_A_USER:
+            self.end(min(own, key=lambda one: one.used_at))
+        session = Session(user, secrets.token_urlsafe(32), secrets.token_urlsafe(32), self._clock(), self._clock())
+        self.open[session.key] = session
+        return session
+
+    def find(self, key: str) -> Optional[Session]:
+        session = self.open.get(key)
+        return session if session is not None and self.lasts(session) else None
+
+    def touch(self, session: Session) -> None:
+        session.used_at = self._clock()
+
+    def lasts(self, session: Session) -> bool:
+        return not session.key or session.key in self.open and self._clock() < min(
+            session.used_at + self._idle_s, session.began_at + self._longest_s)
+
+    def end(self, session: Session) -> None:
+        self.open.pop(session.key, None)

@@ -1,0 +1,143 @@
+"""sundog-console. Begun by root, it reads its secrets and takes its port, then goes on as the console's account."""
+import argparse
+import asyncio
+import errno
+import json
+import os
+import pwd
+import socket
+import sys
+from typing import List, Optional
+
+from sundog.config.problems import ConfigError
+from sundog.console import settings, tls
+from sundog.console.login.checker import Checker
+from sundog.control.rights import CONSOLE_USER
+from sundog.daemon.journal import Journal
+from sundog.errors import ConfigProblem, SundogError
+from sundog.link.tcp.connections import raise_limit
+from sundog.solaris.log import log
+from sundog.solaris.output import printing
+from sundog.version import VERSION
+
+OK, FAILED, MISCONFIGURED = 0, 1, 96
+RUN, LOGS = "/var/run/sundog", "/var/log/sundog-console"
+_EVERYWHERE = ("0.0.0.0", "::")
+
+
+def say(text: str) -> None:
+    log(f"sundog-console: {text}")
+
+
+def parser() -> argparse.ArgumentParser:
+    made = argparse.ArgumentParser(
+        prog="sundog-console", description="The web console and API of Sundog. SMF runs it: svcadm enable "
+        "sundog/console, then open https://localhost:3123/.",
+        epilog="Example: sundog-console --check. Exit status: 0 done; 1 failed; 2 wrong usage; 96 wrong configuration.")
+    made.add_argument("--config", default=settings.FILE, metavar="FILE", help="its settings (default: %(default)s)")
+    made.add_argument("--background", action="store_true", help="return as soon as it listens, and go on")
+    made.add_argument("--check", action="store_true", help="check the settings and the files that they name, and end")
+    made.add_argument("--json", action="store_true", help="with --check: print JSON")
+    made.add_argument("--openapi", action="store_true", help="print the description of the API, and end")
+    made.add_argument("--dashboard", action="store_true", help="print the dashboard for Grafana, and end")
+    made.add_argument("--version", action="version", version=f"sundog-console {VERSION}")
+    return made
+
+
+def check(path: str, as_json: bool) -> int:
+    try:
+        settings.load(path)
+        wrong = []
+    except ConfigError as error:
+        wrong = list(error.problems)
+    sys.stdout.write((json.dumps({"ok": not wrong, "problems": [one.plain() for one in wrong]}) if as_json
+                      else "\n".join(map(str, wrong)) or f"{path}: good") + "\n")
+    return MISCONFIGURED if wrong else OK
+
+
+def describe(grafana: bool) -> int:
+    from sundog.console.dashboard import dashboard
+    from sundog.console.openapi import description
+    sys.stdout.write(json.dumps(dashboard() if grafana else description(), indent=1) + "\n")
+    return OK
+
+
+def listen(address: str, port: int) -> socket.socket:
+    """Raises ConfigProblem."""
+    try:
+        listener = socket.create_server((address, port), family=socket.AF_INET6 if ":" in address else socket.AF_INET,
+                                        dualstack_ipv6=address == "::" and socket.has_dualstack_ipv6())
+    except OSError as error:
+        raise ConfigProblem(f"{address} port {port} cannot be listened on: {os.strerror(error.errno or 0)}",
+                            "end the program that has the port, or change 'listen'" if error.errno == errno.EADDRINUSE
+                            else "name an address of this host in 'listen'") from None
+    # Connections inherit it; asyncio sets it only on sockets that it has made itself.
+    listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return listener
+
+
+def account() -> pwd.struct_passwd:
+    """Raises ConfigProblem."""
+    if os.geteuid() != 0:
+        raise ConfigProblem("only root can start the console", "svcadm enable sundog/console")
+    try:
+        return pwd.getpwnam(CONSOLE_USER)
+    except KeyError:
+        raise ConfigProblem(f"there is no user {CONSOLE_USER}, as whom the console runs",
+                            f"useradd -d / -s /usr/bin/false {CONSOLE_USER}") from None
+
+
+def give_up_root(user: pwd.struct_passwd) -> None:
+    os.makedirs(LOGS, 0o700, exist_ok=True)
+    os.chown(LOGS, user.pw_uid, user.pw_gid, follow_symlinks=False)
+    os.chdir("/")
+    os.setgroups([])
+    os.setgid(user.pw_gid)
+    os.setuid(user.pw_uid)
+    os.umask(0o077)
+
+
+def serve(path: str, background: bool) -> int:
+    user, given = account(), settings.load(path)
+    listener = listen(given.address, given.port)
+    os.makedirs(RUN, 0o755, exist_ok=True)
+    checker = Checker(f"{RUN}/passwords.{given.port}", user.pw_uid, listener)
+    # Imported here, so that the process that stays root has no web server in it.
+    from sundog.console.app import Server
+    from sundog.console.state import Console
+    raise_limit()
+    certificate = given.certificate or tls.self_signed(tls.FOLDER, [given.address] * (given.address not in _EVERYWHERE))
+    if given.certificate is None:
+        say(f"the certificate has the SHA-256 fingerprint {tls.fingerprint(tls.FOLDER)}")
+    give_up_root(user)
+    say(f"HTTPS on {given.address} port {given.port}, for {', '.join(given.clusters)}")
+    if background:
+        if os.fork():
+            os._exit(OK)
+        os.setsid()
+
+    async def live() -> None:
+        journal = Journal(os.path.join(LOGS, "journal"), say, recent=0)
+        await Server(Console(given, checker.objection, journal), certificate).live(listener)
+
+    asyncio.run(live())
+    return OK
+
+
+def main(arguments: Optional[List[str]] = None) -> int:
+    given = parser().parse_args(arguments)
+    if given.check:
+        return printing("sundog-console", lambda: check(given.config, given.json))
+    if given.openapi or given.dashboard:
+        return printing("sundog-console", lambda: describe(given.dashboard))
+    try:
+        return serve(given.config, given.background)
+    except KeyboardInterrupt:
+        return OK
+    except (SundogError, OSError) as error:
+        say(str(error))
+        return MISCONFIGURED if isinstance(error, ConfigProblem) else FAILED
+
+
+if __name__ == "__main__":
+    sys.exit(main())

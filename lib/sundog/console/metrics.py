@@ -1,0 +1,143 @@
+"""/metrics for Prometheus. What a cluster does not tell at this scrape is left out, never repeated from before."""
+import asyncio
+from typing import Any, Dict, Iterator, List, Mapping, Optional, Tuple
+
+from prometheus_client.exposition import generate_latest
+from prometheus_client.metrics_core import GaugeMetricFamily
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.routing import Route
+
+from sundog.console.endpoints import Answer, Unreachable, within
+from sundog.console.feed import Feed
+from sundog.console.state import Refusal, console_of
+
+#: Prometheus gives a scrape 10 s unless it is told otherwise.
+WITHIN_S = 8.0
+#: Name after `sundog_` -> labels after `cluster`, and what it is.
+METRICS = {
+    "cluster_reachable": ("", "1 if a coordinator of the cluster answers"),
+    "cluster_has_leader": ("", "1 if the cluster has a leader"),
+    "cluster_config_version": ("", "The version of the configuration in force"),
+    "cluster_maintenance": ("", "How many suspensions, drains and stretched time-outs are in force"),
+    "scrape_success": ("part", "1 if the cluster told this part in time"),
+    "node_up": ("node", "1 if the host is up and in the cluster"),
+    "node_leader": ("node", "1 if the host leads"),
+    "node_groups": ("node", "How many groups are online on the host"),
+    "group_online": ("group", "1 if the group is online"),
+    "group_wanted": ("group", "1 if the group is meant to be online"),
+    "group_state": ("group state node", "1, with the group's present state and host"),
+    "group_failures": ("group", "Failures that are remembered and not cleared"),
+    "group_failovers": ("group window", "Unplanned changes of host within the window"),
+    "group_away_seconds": ("group window cause", "Time away within the window, planned or unplanned"),
+    "link_up": ("link from to", "1 if heartbeats get through between the two hosts"),
+    "votes": ("", "How many votes there are"),
+    "votes_needed": ("", "How many votes are a majority"),
+    "vote_answering": ("holder kind", "1 if the vote holder answers the leader"),
+    "monitor_good": ("group monitor node", "1 if the monitor's verdict is good, 0 if it is bad"),
+    "monitor_duration_seconds": ("group monitor node", "How long the monitor's last answer took"),
+    "monitor_limit_seconds": ("group monitor node", "How long it may take"),
+}
+
+Samples = Iterator[Tuple[Any, ...]]     # name, value, labels
+
+
+def routes() -> List[Route]:
+    return [Route("/metrics", metrics)]
+
+
+async def metrics(request: Request) -> Response:
+    console, session = console_of(request), request.state.session
+    names = list(console.feeds) if session is None else [
+        name for name, rights in (await console.rights(session.user)).items() if rights and rights.read]
+    if not names:
+        raise Refusal(403, "metrics take solaris.sundog.read", "or a token with access 'metrics'")
+    told = await asyncio.gather(*(_parts(console.feeds[name]) for name in names))
+    scrape: Any = Scrape(dict(zip(names, told)))
+    return Response(await asyncio.to_thread(generate_latest, scrape), media_type="text/plain; version=0.0.4")
+
+
+async def _parts(feed: Feed) -> Optional[Answer]:
+    async def part(op: str) -> Any:
+        try:
+            return (await within(feed.ask({"op": op}, WITHIN_S), WITHIN_S)).get(op)
+        except (Unreachable, asyncio.TimeoutError):
+            return None
+
+    if feed.error is not None:
+        return None
+    return {**dict(zip(_PARTS, await asyncio.gather(*map(part, _PARTS)))), "status": feed.status}
+
+
+class Scrape:
+    """Cluster -> its parts by operation; None: it is unreachable."""
+
+    def __init__(self, clusters: Mapping[str, Optional[Answer]]) -> None:
+        self._clusters = clusters
+
+    def collect(self) -> List[GaugeMetricFamily]:
+        families = {name: GaugeMetricFamily(f"sundog_{name}", text, labels=["cluster", *labels.split()])
+                    for name, (labels, text) in METRICS.items()}
+        for cluster, parts in self._clusters.items():
+            for name, value, *labels in _cluster(parts):
+                if value is not None:
+                    families[name].add_metric([cluster, *(one or "" for one in labels)], value)
+        return list(families.values())
+
+
+def _cluster(parts: Optional[Answer]) -> Samples:
+    yield "cluster_reachable", parts is not None
+    if parts is not None:
+        yield from _status(parts["status"])
+        for name, samples in _PARTS.items():
+            yield "scrape_success", parts[name] is not None, name
+            if parts[name] is not None:
+                yield from samples(parts[name])
+
+
+def _status(status: Answer) -> Samples:
+    yield "cluster_has_leader", bool(status["leader"])
+    yield "cluster_config_version", status["config_version"]
+    yield "cluster_maintenance", len(status.get("maintenance", ()))
+    owners = [group["owner"] for group in status["groups"].values() if group["state"] == "online"]
+    for name, node in status["nodes"].items():
+        yield "node_up", node["state"] == "up", name
+        yield "node_leader", name == status["leader"], name
+        yield "node_groups", owners.count(name), name
+    for name, group in status["groups"].items():
+        yield "group_online", group["state"] == "online", name
+        yield "group_wanted", group["wanted"] == "online", name
+        yield "group_state", 1, name, group["state"], group["owner"]
+        yield "group_failures", sum(one["count"] for one in group["failures"]), name
+
+
+def _links(told: Answer) -> Samples:
+    for one in told["links"]:
+        yield "link_up", {"up": 1, "unknown": None}.get(one["state"], 0), one["link"], one["from"], one["to"]
+
+
+def _quorum(told: Answer) -> Samples:
+    voters = {name: one for name, one in told["holders"].items() if one["votes"]}
+    yield "votes", len(voters)
+    yield "votes_needed", max(told["majority"], default=None)
+    for name, one in voters.items() if told["leader"] else ():
+        yield "vote_answering", one["state"].startswith(("answers", "votes", "stands by:")), name, one["kind"]
+
+
+def _monitors(rows: List[Answer]) -> Samples:
+    for one in (row for row in rows if row["node"]):
+        labels = one["group"], one["monitor"], one["node"]
+        yield "monitor_good", {"good": 1, "bad": 0}.get(one["state"]), *labels
+        yield "monitor_duration_seconds", one.get("took_s"), *labels
+        yield "monitor_limit_seconds", one.get("within_s"), *labels
+
+
+def _outages(windows: Answer) -> Samples:
+    for window, groups in windows.items():
+        for name, one in groups.items():
+            yield "group_failovers", one["failovers"], name, window
+            for cause in ("planned", "unplanned"):
+                yield "group_away_seconds", round(one[f"{cause}_s"], 1), name, window, cause
+
+
+_PARTS: Dict[str, Any] = {"links": _links, "quorum": _quorum, "monitors": _monitors, "outages": _outages}

@@ -1,0 +1,40 @@
+"""The console's one page, its scripts and its catalogues. None of them holds anything about a cluster.
+
+All is read at the start, so the page fits the running server also after the package was upgraded.
+"""
+import hashlib
+import json
+from pathlib import Path
+from typing import List
+
+from jinja2 import Environment, FileSystemLoader
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.routing import Route
+
+from sundog.language import LANGUAGES, catalogue
+from sundog.version import VERSION
+
+HERE = Path(__file__).parent
+_TYPES = {".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
+
+
+def routes() -> List[Route]:
+    files = {f"/{path.relative_to(HERE)}": path for path in sorted(HERE.glob("static/**/*")) if path.suffix in _TYPES}
+    template = Environment(loader=FileSystemLoader(HERE / "templates"), autoescape=True).get_template("console.html")
+    return [_fixed("/", template.render(version=VERSION, languages=LANGUAGES, files=files).encode(), "text/html"),
+            *(_fixed(url, path.read_bytes(), _TYPES[path.suffix]) for url, path in files.items()),
+            *(_fixed(f"/language/{code}.json", json.dumps(catalogue(code), ensure_ascii=False).encode(),
+                     "application/json") for code in LANGUAGES)]
+
+
+def _fixed(url: str, content: bytes, media_type: str) -> Route:
+    """Browsers check at each load, so that modules of two versions never meet."""
+    headers = {"Cache-Control": "no-cache", "ETag": f'"{hashlib.sha256(content).hexdigest()[:20]}"'}
+
+    async def endpoint(request: Request) -> Response:
+        if request.headers.get("if-none-match") == headers["ETag"]:
+            return Response(status_code=304, headers=headers)
+        return Response(content, headers=headers, media_type=media_type)
+
+    return Route(url, endpoint)

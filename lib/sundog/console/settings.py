@@ -1,0 +1,184 @@
+"""console.yaml as Settings, with every mistake at its place. Secrets and certificates are read here, once, as root."""
+import os
+import re
+import ssl
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Tuple
+from urllib.parse import urlsplit
+
+from sundog.config.fields import AbsPath, BadValue, Duration, Field, Word
+from sundog.config.load import text_of
+from sundog.config.problems import ERROR, ConfigError, Mark, Problem
+from sundog.config.sections.holders import Server
+from sundog.config.shape import TOP, Key, ListOf, Named, Record, Report, Scalar, Section, mapping
+from sundog.config.tree import compose
+from sundog.console import tls
+from sundog.console.endpoints import PORT, Endpoint, Local, Remote
+from sundog.control.client import CLUSTER, CONTROL
+from sundog.errors import ConfigProblem
+from sundog.link.key import password_of
+from sundog.solaris.rbac import is_user_name
+
+FILE = "/etc/sundog/console.yaml"
+METRICS, USER, CONSOLE = "metrics", "user", "console"
+PASSWORD, OIDC = "password", "oidc"
+
+
+class Https(Field):
+    kind = "an HTTPS address"
+    example = "https://n1.example.com:3123"
+
+    @classmethod
+    def objection(cls, text: str) -> str:
+        try:
+            parts = urlsplit(text)
+            good = parts.scheme == "https" and parts.port != 0 and (parts.hostname or "").encode("idna")
+        except ValueError:
+            return "its host or port cannot be read"
+        if not good:
+            return "it does not begin with https://HOST"
+        return "it has a user, a query, a blank or a letter outside ASCII" if re.search("[^!-~]|[@?#]", text) else ""
+
+
+class Account(Field):
+    kind = "the name of a user"
+    example = "ann"
+
+    @classmethod
+    def objection(cls, text: str) -> str:
+        return "" if is_user_name(text) else "a name has up to 64 letters, digits, '_', '.', '@' and '-'"
+
+
+class Lifetime(Duration):
+    example = "30m or 12h, from 1m to 30d"
+    least_s, most_s = 60.0, 30 * 86400.0
+
+
+class Access(Word):
+    allowed = (METRICS, USER, CONSOLE)
+
+
+class Login(Word):
+    allowed = (PASSWORD, OIDC)
+
+
+_PATH, _NEEDED_PATH = Key(Scalar(AbsPath)), Key(Scalar(AbsPath), required=True)
+SHAPE = Section({
+    "listen": Key(Scalar(Server)),
+    "tls": Key(Section({"certificate_file": _NEEDED_PATH, "key_file": _NEEDED_PATH})),
+    "logins": Key(ListOf(Scalar(Login))),
+    "sessions": Key(Section({"idle": Key(Scalar(Lifetime)), "longest": Key(Scalar(Lifetime))})),
+    "oidc": Key(Section({
+        "issuer": Key(Scalar(Https), required=True), "console_url": Key(Scalar(Https), required=True),
+        "client_id": Key(Scalar(Field), required=True), "secret_file": _NEEDED_PATH, "ca_file": _PATH,
+        "claim": Key(Scalar(Field)), "users": Key(Named(Scalar(Account), least=1, names=Field), required=True)})),
+    "tokens": Key(Named(Section({
+        "file": _NEEDED_PATH, "access": Key(Scalar(Access), required=True), "user": Key(Scalar(Account))}))),
+    "clusters": Key(Named(Section({
+        "consoles": Key(ListOf(Scalar(Https), least=1), required=True), "token_file": _NEEDED_PATH,
+        "ca_file": _PATH}))),
+}, meant={"port": "listen", "address": "listen", "ssl": "tls"})
+
+
+class Token(NamedTuple):
+    name: str
+    secret: str
+    access: str
+    user: str = ""
+
+
+class Provider(NamedTuple):
+    """Of OpenID Connect. `users`: value of the claim -> account on the clusters' hosts."""
+    issuer: str
+    console_url: str
+    client_id: str
+    secret: str
+    trust: ssl.SSLContext
+    claim: str
+    users: Mapping[str, str]
+
+
+@dataclass(frozen=True)
+class Settings:
+    clusters: Mapping[str, List[Endpoint]] = field(default_factory=dict)
+    address: str = "127.0.0.1"
+    port: int = PORT
+    certificate: Optional[ssl.SSLContext] = None        # None: the one made at the first start
+    logins: Tuple[str, ...] = (PASSWORD,)
+    idle_s: float = 1800.0
+    longest_s: float = 12 * 3600.0
+    provider: Optional[Provider] = None
+    tokens: Tuple[Token, ...] = ()
+
+
+def load(path: str = FILE, cluster_file: str = CLUSTER, control: str = CONTROL) -> Settings:
+    """The usual file need not exist. Raises ConfigError with all problems."""
+    report = Report(path, dict)
+    text = _text(path) if path != FILE or os.path.exists(path) else ""
+    top = SHAPE.read(compose(text, path), report, TOP) if re.search(r"(?m)^\s*[^#\s]", text) else Record(Mark(1, 1))
+    if top is not None and not report.failed:
+        settings = _settings(top, report, {name: [Local(control)] for name in _own_cluster(cluster_file)})
+        if not report.failed:
+            return settings
+    raise ConfigError(tuple(sorted(report.problems, key=lambda problem: problem.mark)))
+
+
+def _text(path: str) -> str:
+    try:
+        return text_of(Path(path))
+    except BadValue as error:
+        raise ConfigError((Problem(ERROR, path, Mark(1, 1), error.what, error.remedy),)) from None
+
+
+def _own_cluster(path: str) -> List[str]:
+    """Its name, if this host is in one."""
+    pairs = mapping(compose(_text(path), path), Report(path, dict), TOP, "") if os.path.exists(path) else None
+    return [str(node.value) for key, _, node in pairs or () if key == "cluster"]
+
+
+def _token(path: str) -> str:
+    secret = password_of(path).strip()
+    if not re.fullmatch("[!-~]{32,512}", secret):
+        raise ConfigProblem(f"{path}: a token has 32 to 512 ASCII characters and no blank",
+                            f"(umask 077; openssl rand -hex 32 > {path})")
+    return secret
+
+
+def _settings(top: Record, report: Report, clusters: Dict[str, List[Endpoint]]) -> Settings:
+    def read(section: Record, key: str, reader: Callable[[str], Any]) -> Any:
+        try:
+            return reader(section.value(key, ""))
+        except ConfigProblem as error:
+            return report.say(section.names.get(key, section.mark), error.what, error.remedy)
+
+    for name, one in top.record("clusters").records():
+        secret, trust = read(one, "token_file", _token), read(one, "ca_file", tls.trusting)
+        clusters.setdefault(name, []).extend(Remote(url.value, name, secret, trust) for url in one.value("consoles"))
+    if not clusters:
+        report.say(top.mark, "this host is in no cluster, and the file names none",
+                   "add 'clusters:' (docs/reference/console.md), or run 'sundog init' first")
+    tokens: List[Token] = []
+    for name, one in top.record("tokens").records():
+        if ("user" in one) != (one.value("access") == USER):
+            report.say(one.mark, f"tokens.{name}: 'user' and 'access: user' go together", "write both or neither")
+        token = Token(name, read(one, "file", _token), one.value("access"), one.value("user", ""))
+        if token.secret and any(token.secret == other.secret for other in tokens):
+            report.say(one.mark, f"tokens.{name} has the secret of another token", "give each a file of its own")
+        tokens.append(token)
+    oidc, own, sessions = top.record("oidc"), top.record("tls"), top.record("sessions")
+    provider = Provider(
+        oidc.value("issuer"), oidc.value("console_url").rstrip("/"), oidc.value("client_id"),
+        read(oidc, "secret_file", password_of), read(oidc, "ca_file", tls.trusting), oidc.value("claim", "email"),
+        {name: str(found.value) for name, found in oidc.record("users").items()}) if oidc else None
+    logins = tuple(str(one.value) for one in top.value("logins")) if "logins" in top \
+        else (PASSWORD, OIDC) if oidc else (PASSWORD,)
+    if OIDC in logins and not oidc:
+        report.say(top["logins"].mark, "logins names oidc, and there is no such section", "add 'oidc:'")
+    listen = top.value("listen", Server(f"{Settings.address}:{PORT}"))
+    return Settings(
+        clusters, listen.address, listen.port,
+        read(own, "key_file", lambda key: tls.serving(own.value("certificate_file"), key)) if own else None, logins,
+        sessions.value("idle").seconds if "idle" in sessions else Settings.idle_s,
+        sessions.value("longest").seconds if "longest" in sessions else Settings.longest_s,
+        provider if OIDC in logins else None, tuple(tokens))

@@ -1,0 +1,100 @@
+"""What all requests of one console share, and what every route needs of a request."""
+import asyncio
+import hmac
+import json
+from typing import Any, Awaitable, Callable, Dict, Optional, Set
+
+from starlette.requests import Request
+from starlette.responses import Response
+
+from sundog.console.feed import Feed
+from sundog.console.login.attempts import Attempts
+from sundog.console.login.oidc import Client
+from sundog.console.login.sessions import Sessions
+from sundog.console.settings import Settings
+from sundog.control.rights import Rights
+from sundog.daemon.journal import Journal
+from sundog.errors import SundogError
+
+#: (user, password, address) -> why they are refused, or "".
+Passwords = Callable[[str, str, str], Awaitable[str]]
+
+
+class Refusal(SundogError):
+    """Ends a request with this HTTP status; `more` goes into the answer."""
+
+    def __init__(self, status: int, what: str, remedy: str = "", **more: Any) -> None:
+        super().__init__(what, remedy)
+        self.status, self.more = status, more
+
+    def response(self) -> Response:
+        response = answered({"ok": False, "error": self.what, "remedy": self.remedy, **self.more}, self.status)
+        if "wait_s" in self.more:
+            response.headers["Retry-After"] = str(self.more["wait_s"])
+        if self.status == 401:
+            response.headers["WWW-Authenticate"] = "Bearer"
+        return response
+
+
+class Console:
+    """Make it inside the event loop."""
+
+    def __init__(self, settings: Settings, passwords: Passwords, journal: Journal) -> None:
+        self.settings, self.passwords, self._journal = settings, passwords, journal
+        self.feeds = {name: Feed(name, endpoints, self.wake) for name, endpoints in settings.clusters.items()}
+        self.sessions = Sessions(settings.idle_s, settings.longest_s)
+        self.attempts = Attempts()
+        self.oidc = Client(settings.provider) if settings.provider else None
+        self.streams: Dict[str, Set[asyncio.Event]] = {}        # by user
+
+    def wake(self) -> None:
+        """Have every stream of events look for news."""
+        for events in self.streams.values():
+            for event in events:
+                event.set()
+
+    def feed(self, name: str) -> Feed:
+        if name not in self.feeds:
+            raise Refusal(404, f"there is no cluster {name[:80]}", "GET /api/v1/clusters lists them")
+        return self.feeds[name]
+
+    async def rights(self, user: str) -> Dict[str, Optional[Rights]]:
+        """By cluster, without those where the user has none; None: the cluster has not told."""
+        found = await asyncio.gather(*(feed.rights(user) for feed in self.feeds.values()))
+        return {name: rights for name, rights in zip(self.feeds, found) if rights is None or rights.some}
+
+    def tell(self, code: str, severity: str, text: str, user: str, origin: str) -> None:
+        self._journal.add(code, severity, text[:1000], more={"user": user[:80], "from": origin[:200]})
+
+    def login_needed(self, what: str, remedy: str = "log in") -> Refusal:
+        return Refusal(401, what, remedy, logins=self.settings.logins, oidc="/login/oidc" if self.oidc else None)
+
+
+def console_of(request: Request) -> Console:
+    console: Console = request.app.state.console
+    return console
+
+
+def address_of(request: Request) -> str:
+    host = request.client.host if request.client else "nowhere"
+    return host.removeprefix("::ffff:") if "." in host else host
+
+
+def same(given: str, secret: str) -> bool:
+    return hmac.compare_digest(given.encode(errors="replace"), secret.encode())
+
+
+def answered(answer: Any, status: int = 200) -> Response:
+    """As ASCII: half a character in a user's text cannot be encoded otherwise."""
+    return Response(json.dumps(answer, separators=(",", ":")), status, media_type="application/json")
+
+
+async def body(request: Request) -> Dict[str, Any]:
+    """The request's JSON object; an empty one if it has no body. Raises Refusal."""
+    try:
+        words = json.loads(await request.body() or b"{}")
+    except (ValueError, RecursionError) as error:
+        raise Refusal(400, f"the body is not JSON: {error}", 'send an object like {"group": "web"}') from None
+    if not isinstance(words, dict):
+        raise Refusal(400, "the body is not a JSON object", 'send an object like {"group": "web"}')
+    return words

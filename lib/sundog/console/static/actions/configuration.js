@@ -1,0 +1,78 @@
+// Applying a draft, and going back to an earlier configuration: both say first what will stop.
+import { ask } from "../base/api.js";
+import { h } from "../base/dom.js";
+import { clock, said, t } from "../base/language.js";
+import { query } from "../base/query.js";
+import { answered, banner, button, card, row, state, table } from "../base/widgets.js";
+import { MAIN } from "../builder/draft.js";
+import { act } from "./dialog.js";
+import { experience } from "./groups.js";
+
+const LEAVE_WITHIN_MS = 120000;
+
+export function differenceLines(lines) {
+  const selector = (line) => /^(\+\+\+|---|@@) /.test(line) ? "span.muted" : { "+": "ins", "-": "del" }[line[0]] ?? "span";
+  return lines.length ? h("pre.difference", lines.map((line) => h(selector(line), line))) : h("p", t("No difference."));
+}
+
+function consequences({ diff }) {
+  const tone = (action) => ["stop", "restart", "move"].includes(action) ? "warn" : "good";
+  return [
+    diff.refusal ? banner("bad", said(diff.refusal)) : banner(diff.interrupts ? "warn" : "good",
+      h("div", h("strong", diff.interrupts ? t("This interrupts service.") : t("Nothing stops.")), h("p", said(diff.text)))),
+    diff.groups.length > 0 && table(t("Groups"), [t("Group"), t("Effect"), t("Host"), t("Duration"), t("Reason")], diff.groups.map((one) =>
+      row(one.group, one.group, state(one.action, tone(one.action)), [...new Set([one.node, one.to])].filter(Boolean).join(" → "),
+        one.action === "keep" ? "–" : experience(one.seconds), said(one.why)))),
+    Object.entries(diff.hosts).map(([host, { errors, warnings }]) => [
+      errors.map((text) => h("p.state.bad", `${host}: ${said(text)}`)), warnings.map((text) => h("p.state.warn", `${host}: ${said(text)}`))]),
+    differenceLines(diff.lines),
+  ];
+}
+
+/** A host that leaves the cluster gives up its groups and its vote first; until then the request is repeated. */
+async function putInForce(cluster, op, words) {
+  const until = Date.now() + LEAVE_WITHIN_MS;
+  let answer = await ask(cluster.name, op, words);
+  while (answer.ok && Object.keys(answer.leaving ?? {}).length) {
+    if (Date.now() > until) return { ok: false, error: Object.values(answer.leaving).join("; ") };
+    await new Promise((resume) => setTimeout(resume, 500));
+    answer = await ask(cluster.name, op, { ...words, base_version: answer.version });
+  }
+  return answer;
+}
+
+function change(cluster, op, words, base, { command, done, ...action }) {
+  let forecast;
+  ask(cluster.name, "diff", words).then((answer) => { forecast = answer; });
+  const overtaken = () => forecast.diff.version !== base;
+  act(cluster, {
+    ...action,
+    preview: () => answered(forecast, (answer) => overtaken()
+      ? banner("bad", t("Configuration {n} was applied while you were editing.", { n: answer.diff.version })) : consequences(answer)),
+    ready: () => Boolean(forecast?.ok && !forecast.diff.refusal && !overtaken()),
+    command: () => [command, forecast?.diff?.interrupts && "--yes"],
+    async run() {
+      const answer = await putInForce(cluster, op, { ...words, base_version: base, stop: forecast.diff.interrupts, check: true });
+      if (answer.ok) done?.(answer.version);
+      return answer;
+    },
+    follow: (_, answer) => [h("p", said(answer.text)),
+      Object.entries(answer.failed ?? {}).map(([group, why]) => banner("bad", `${group}: ${said(why)}`))],
+  });
+}
+
+export function applyDraft(cluster, draft) {
+  const sent = draft.files;
+  const { [MAIN]: source, ...files } = sent;
+  change(cluster, "apply", { source, files }, draft.version, { title: t("Apply the configuration"), confirm: t("Apply"),
+    command: ["apply", MAIN], done: (version) => draft.applied(sent, version) });
+}
+
+export function versions(cluster) {
+  const rollBack = (version, base) => change(cluster, "rollback", { version }, base,
+    { title: t("Roll back to configuration {n}", { n: version }), confirm: t("Roll back"), command: ["rollback", version] });
+  return card(t("Versions"), null, answered(query(cluster, "versions"), (answer) =>
+    table(t("Versions"), [t("Version"), t("Time"), t("Change"), t("Actions")], [...answer.versions].reverse().map((one) =>
+      row(one.version, one.version, h("time", clock(one.time)), said(one.change), one.version === answer.version
+        ? h("span.tag", t("in force")) : button(t("Roll back"), () => rollBack(one.version, answer.version)))))));
+}

@@ -1,0 +1,102 @@
+// The parts that all views are made of.
+import { h } from "./dom.js";
+import { said, t } from "./language.js";
+import { filter, setFilter } from "./route.js";
+
+const TONES = {
+  good: ["up", "online", "good", "answers", "chosen", "serves", "healthy", "over", "ready", "active", "done"],
+  bad: ["down", "out", "lost", "bad", "stop-failed", "maintenance", "error", "silent", "unreachable", "ill", "critical",
+    "nowhere", "blocked", "open", "unfit", "failed"],
+  warn: ["warning", "risk", "degraded", "unheard", "waits"],
+  busy: ["starting", "stopping", "restarting", "starting again", "moving", "online*", "offline*"],
+  held: ["drained", "detached", "suspended", "frozen", "in maintenance"],
+};
+const TONE = new Map(Object.entries(TONES).flatMap(([tone, words]) => words.map((word) => [word, tone])));
+
+/** Each tone has a colour and a shape of its own (style/parts.css). */
+export const toneOf = (word) => TONE.get(word) ?? "idle";
+export const state = (word, tone = toneOf(word)) => h("span.state", { class: tone }, said(word));
+export const empty = (text) => h("p.empty", text);
+export const loading = () => h("p.empty", { "aria-busy": true }, t("Loading…"));
+export const banner = (tone, ...content) => h("div.banner", { class: tone, role: tone === "bad" ? "alert" : "status" }, content);
+export const button = (label, onclick, props = {}) => h("button", { type: "button", onclick, ...props }, label);
+
+export function card(title, tools, ...content) {
+  return h("section.card", h("div.card-head", h("h2", title), h("div.tools", tools)), content);
+}
+
+export function refusal({ error, remedy }) {
+  return banner("bad", h("div", h("strong", said(error)), remedy && h("p", said(remedy))));
+}
+
+/** What `show` makes of a query's answer, once there is a good one. */
+export function answered(answer, show) {
+  if (!answer) return loading();
+  if (!answer.ok) return refusal(answer);
+  const missing = Object.keys(answer.missing ?? answer.unreached ?? {}).join(", ");
+  return [missing && h("p.note", t("No answer from {names}. Some details may be missing.", { names: missing })),
+    show(answer)];
+}
+
+/** It takes the focus, so that a keyboard can scroll it sideways. */
+export function table(label, heads, rows) {
+  return h("div.scroll", { tabindex: 0, role: "group", "aria-label": label },
+    h("table", h("thead", h("tr", heads.map((head) => h("th", { scope: "col" }, head)))), h("tbody", rows)));
+}
+
+export const row = (key, head, ...cells) => h("tr", { key }, h("th", { scope: "row" }, head), cells.map((cell) => h("td", cell)));
+
+/** `show` gets one page of the items. */
+export function paged(items, size, show) {
+  const last = Math.max(Math.ceil(items.length / size) - 1, 0);
+  const page = Math.max(Math.min(parseInt(filter("page")) || 0, last), 0);
+  const turn = (label, to) => button(label, () => setFilter("page", Math.max(Math.min(to, last), 0)),
+    { "aria-disabled": to < 0 || to > last });
+  const range = { first: page * size + 1, last: Math.min((page + 1) * size, items.length), n: items.length };
+  return [items.length ? show(items.slice(page * size, range.last)) : empty(t("Nothing matches.")),
+    last > 0 && h("div.pager", h("span", { role: "status" }, t("{first}–{last} of {n}", range)),
+      turn(t("Previous"), page - 1), turn(t("Next"), page + 1))];
+}
+
+/** An option is a value, or [value, label]. */
+export function select(props, options) {
+  return h("select", props, options.map((option) => {
+    const [value, label] = Array.isArray(option) ? option : [option, option];
+    return h("option", { key: value, value }, label);
+  }));
+}
+
+export const labelled = (label, control) => h("label.field", h("span", label), control);
+
+export function checkbox(label, checked, set) {
+  return h("label.check", h("input", { type: "checkbox", checked, onchange: (event) => set(event.target.checked) }), label);
+}
+
+export function filterBy(name, label, options) {
+  return select({ "aria-label": label, value: filter(name), onchange: (event) => setFilter(name, event.target.value) }, options);
+}
+
+export function search(label) {
+  return h("input", { type: "search", "aria-label": label, placeholder: label, value: filter("q"),
+    oninput: (event) => setFilter("q", event.target.value) });
+}
+
+/** The items whose text has every word of the search, whatever the case or the width of its letters. */
+export function searched(items, textOf) {
+  const plain = (text) => text.normalize("NFKC").toLowerCase();
+  const words = plain(filter("q")).split(/\s+/).filter(Boolean);
+  return words.length ? items.filter((item) => words.every((word) => plain(textOf(item)).includes(word))) : items;
+}
+
+const quoted = (word) => /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+
+/** The command that does the same, quoted for a shell. Empty words are left out. */
+export function commandLine(...words) {
+  const line = ["sundog", ...words.flat(Infinity).filter(Boolean).map(String).map(quoted)].join(" ");
+  return h("div.command", h("code", line), button(t("Copy"), () => navigator.clipboard.writeText(line)));
+}
+
+/** Text in which `backticks` mark what is typed. */
+export function prose(text) {
+  return said(text).replace(/\[([^\]]+)\]\([^)]+\)/g, "$1").split("`").map((part, index) => index % 2 ? h("code", part) : part);
+}

@@ -1,0 +1,211 @@
+// A configuration that is being edited. Its text is the only truth; the server reads it and makes the form's edits.
+import { ask, call, session } from "../base/api.js";
+import { redraw } from "../base/dom.js";
+
+export const MAIN = "cluster.yaml";
+const TYPING_MS = 300;
+const RETRY_MS = 2000;
+const UNDO_STEPS = 50;
+const EXAMPLE = `# Replace these names and addresses with your own, or import another cluster's file.
+cluster: new
+nodes:
+  n1: {addresses: [192.0.2.1, 198.51.100.1]}
+  n2: {addresses: [192.0.2.2, 198.51.100.2]}
+  n3: {addresses: [192.0.2.3, 198.51.100.3]}
+links:
+  public: {type: lan, network: 192.0.2.0/24}
+  private: {type: lan, network: 198.51.100.0/24}
+`;
+const drafts = new Map();
+
+const builder = (work, words = {}) => call("POST", `builder/${work}`, words);
+const same = (a, b) => Object.keys({ ...a, ...b }).every((name) => a[name] === b[name]);
+
+/** `name` is the cluster's; "" is a draft for a cluster that does not exist yet. */
+export function draftOf(name) {
+  if (!drafts.has(name)) drafts.set(name, new Draft(name));
+  return drafts.get(name);
+}
+
+class Draft {
+  files = null; // file name -> text
+  base = null; // the same, as it was in force at `version`
+  version = 0;
+  schema = null;
+  report = null; // the last check
+  checked = null; // the files that it was made of
+  failure = null;
+  shown = MAIN;
+  line = 0;
+  opened = new Set(["groups"]); // folds of the form
+  earlier = [];
+  pending = 0;
+  queue = Promise.resolve();
+  retryAt = 0;
+
+  constructor(name) {
+    this.name = name;
+    this.storageKey = `draft ${session.user} ${name}`;
+    Object.assign(this, JSON.parse(sessionStorage.getItem(this.storageKey)));
+  }
+
+  get changed() {
+    return Boolean(this.files) && !same(this.files, this.base);
+  }
+
+  get settled() {
+    return !this.pending && this.checked === this.files;
+  }
+
+  /** Steps run one after the other, as each edit needs the text that the last one made. */
+  enqueue(step) {
+    this.pending++;
+    this.queue = this.queue.then(step).catch((failure) => {
+      this.failure = failure instanceof Error ? { error: failure.message } : failure;
+      this.retryAt = Date.now() + RETRY_MS;
+    }).finally(() => { this.pending--; redraw(); });
+  }
+
+  /** The good answer. The step waits through a login, so that no edit is lost with a session. */
+  async insist(request) {
+    for (;;) {
+      const answer = await request();
+      if (answer.ok) return answer;
+      if (!session.ended) throw answer;
+      while (session.ended) await new Promise((resume) => setTimeout(resume, TYPING_MS));
+    }
+  }
+
+  /** Called at each drawing: loads and checks what is due. An untouched draft follows the cluster. */
+  keepUp(version = 0) {
+    if (this.pending || this.typing || Date.now() < this.retryAt) return;
+    if (!this.files || (!this.changed && version > this.version)) this.discard();
+    else if (this.checked !== this.files) this.enqueue(() => this.check());
+  }
+
+  async check() {
+    const { files, base } = this;
+    this.schema ??= (await this.insist(() => builder("schema"))).schema;
+    this.report = await this.insist(() => builder("check", { draft: files, base }));
+    Object.assign(this, { checked: files, failure: null });
+  }
+
+  async inForce() {
+    if (!this.name) return { base: { [MAIN]: EXAMPLE }, version: 0 };
+    const { source, files, version } = await this.insist(() => ask(this.name, "export"));
+    // A textarea has no carriage returns.
+    return { base: { [MAIN]: source.replaceAll("\r\n", "\n"), ...files }, version };
+  }
+
+  set(files, { base, version } = this) {
+    if (this.files && !this.typing) this.earlier = [...this.earlier.slice(-UNDO_STEPS), this.snapshot()];
+    Object.assign(this, { files: { ...files }, base, version, failure: null });
+    this.store();
+  }
+
+  snapshot() {
+    return { files: this.files, base: this.base, version: this.version };
+  }
+
+  store() {
+    if (this.changed) sessionStorage.setItem(this.storageKey, JSON.stringify(this.snapshot()));
+    else sessionStorage.removeItem(this.storageKey);
+  }
+
+  undo() {
+    this.enqueue(() => { Object.assign(this, this.earlier.pop()); this.store(); });
+  }
+
+  discard() {
+    this.enqueue(async () => {
+      const { files } = this;
+      const now = await this.inForce();
+      // A host can know of a new version before it has its files.
+      if (!this.changed && this.name && now.version === this.version) this.retryAt = Date.now() + RETRY_MS;
+      if (files === this.files) this.set(now.base, now);
+      await this.check();
+    });
+  }
+
+  applied(files, version) {
+    this.set(this.files, { base: files, version });
+    this.earlier = [];
+  }
+
+  type(text) {
+    this.set({ ...this.files, [this.shown]: text });
+    clearTimeout(this.typing);
+    this.typing = setTimeout(() => { this.typing = null; redraw(); }, TYPING_MS);
+  }
+
+  /** Asks again if the user has typed while the server worked. */
+  async transform(work, wordsOf) {
+    for (;;) {
+      const { files } = this;
+      const answer = await this.insist(() => builder(work, wordsOf(files)));
+      if (files === this.files) return answer;
+    }
+  }
+
+  /** `change` is {value}, where null removes, or {name}. */
+  edit(path, change) {
+    this.enqueue(async () => {
+      const { source, line } = await this.transform("edit", (files) => ({ source: files[MAIN], path, ...change }));
+      this.set({ ...this.files, [MAIN]: source });
+      Object.assign(this, { shown: MAIN, line });
+    });
+  }
+
+  merge() {
+    this.enqueue(async () => {
+      const now = await this.inForce();
+      const { draft } = await this.transform("merge", (files) => ({ base: this.base, draft: files, theirs: now.base }));
+      this.set(draft, now);
+    });
+  }
+
+  import(uploads) {
+    // cluster.yaml goes first, as it says in which folder the other files belong.
+    const isMain = (upload) => /\.(ya?ml|tar)$/i.test(upload.name);
+    this.enqueue(async () => {
+      for (const upload of uploads.sort((a, b) => isMain(b) - isMain(a))) {
+        const name = this.fileNames().find((known) => known.endsWith(`/${upload.name}`)) ?? upload.name;
+        const content = await base64(upload);
+        const { files } = await this.insist(() => builder("import", { name, content }));
+        this.set({ ...this.files, ...files });
+        await this.check();
+      }
+    });
+  }
+
+  export() {
+    this.enqueue(async () => {
+      if (Object.keys(this.files).length === 1) return download(MAIN, this.files[MAIN]);
+      const { content } = await this.insist(() => builder("export", { draft: this.files }));
+      download(`${this.name || "cluster"}.tar`, Uint8Array.from(atob(content), (letter) => letter.charCodeAt(0)));
+    });
+  }
+
+  fileNames() {
+    return [...new Set([...Object.keys(this.files), ...this.report?.missing ?? []])];
+  }
+}
+
+function base64(upload) {
+  return new Promise((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(reader.result.split(",")[1] ?? "");
+    reader.onerror = () => reject(reader.error);
+    reader.readAsDataURL(upload);
+  });
+}
+
+function download(name, content) {
+  const href = URL.createObjectURL(new Blob([content]));
+  Object.assign(document.createElement("a"), { href, download: name }).click();
+  URL.revokeObjectURL(href);
+}
+
+addEventListener("beforeunload", (event) => {
+  if (sessionStorage.length && [...drafts.values()].some((draft) => draft.changed)) event.preventDefault();
+});

@@ -1,0 +1,123 @@
+// The frame of the page, and which view it shows.
+import { actionDialog, lastAction } from "./actions/dialog.js";
+import { connect, live, logOut, session } from "./base/api.js";
+import { h, mount, redraw } from "./base/dom.js";
+import { LANGUAGES, language, preferredLanguage, said, setLanguage, t } from "./base/language.js";
+import { FRESH_MS } from "./base/query.js";
+import { link, path } from "./base/route.js";
+import { banner, button, empty, loading, select, state, toneOf } from "./base/widgets.js";
+import { builder } from "./builder/builder.js";
+import { events } from "./views/events.js";
+import { fleet } from "./views/fleet.js";
+import { groups } from "./views/groups.js";
+import { health, worstFirst } from "./views/health.js";
+import { hosts } from "./views/hosts.js";
+import { incidents } from "./views/incidents.js";
+import { loginDialog, loginPage } from "./views/login.js";
+import { monitors } from "./views/monitors.js";
+import { operations } from "./views/operations.js";
+import { overview } from "./views/overview.js";
+import { whatIf } from "./views/what-if.js";
+
+/** `right`: without it the view is not offered. The others also serve the administrator of a single group. */
+const views = () => [
+  { name: "overview", label: t("Overview"), draw: overview },
+  { name: "groups", label: t("Groups"), draw: groups },
+  { name: "hosts", label: t("Hosts"), draw: hosts, right: "read" },
+  { name: "monitors", label: t("Monitors"), draw: monitors },
+  { name: "incidents", label: t("Incidents"), draw: incidents, right: "read" },
+  { name: "events", label: t("Events"), draw: events },
+  { name: "what-if", label: t("What if"), draw: whatIf, right: "read" },
+  { name: "operations", label: t("Operations"), draw: operations, right: "read" },
+  { name: "configuration", label: t("Configuration"), draw: builder, right: "configure" },
+];
+
+const current = (is) => ({ "aria-current": is ? "page" : null });
+const focusContent = () => document.querySelector("main").focus({ preventScroll: true });
+
+function title(...parts) {
+  document.title = [...parts, "Sundog"].join(" · ");
+}
+
+function clusterPage(name, viewName, item) {
+  const cluster = live.clusters.get(name);
+  if (!cluster) return [h("h1", name), live.loaded ? empty(t("This console knows no such cluster.")) : loading()];
+  const view = views().find((one) => one.name === viewName) ?? views()[0];
+  const offered = views().filter((one) => !one.right || session.rights[name]?.[one.right]);
+  const { status } = cluster;
+  title(`${name}: ${said(health(cluster).word)}`, view.label);
+  return [
+    h("div.page-head", h("h1", name), h("span.pill", { role: "status" }, state(health(cluster).word)),
+      status && h("span.muted", t("Seen from {node}, configuration {n}", { node: status.node, n: status.config_version }))),
+    h("nav.tabs", { "aria-label": t("Views") }, offered.map((one) =>
+      h("a", { key: one.name, href: link(cluster, one.name), ...current(one.name === view.name) }, one.label))),
+    !cluster.reachable && banner("bad", h("div", h("strong", t("This cluster does not answer.")), " ",
+      status && t("This is the last state that it reported."), h("p", said(cluster.error)))),
+    status && h("div.stack", { key: path().join("/"), class: cluster.reachable && live.connected ? "" : "stale" },
+      view.draw(cluster, ...item)),
+  ];
+}
+
+function content() {
+  const [place, name, view, ...item] = path();
+  if (place === "cluster") return clusterPage(name, view, item);
+  const [label, draw] = place === "builder" ? [t("New cluster"), builder] : [t("All clusters"), fleet];
+  title(label);
+  return [h("div.page-head", h("h1", label)), h("div.stack", { key: place }, draw())];
+}
+
+/** An answer that a view cannot read must not freeze the page with an old state on it. */
+function guarded(draw) {
+  try {
+    return draw();
+  } catch (error) {
+    reportError(error);
+    return banner("bad", t("This cannot be shown. The cluster may run another version of Sundog."), ` (${error.message})`);
+  }
+}
+
+function setTheme(theme) {
+  document.documentElement.dataset.theme = localStorage.theme = theme;
+}
+
+function preferences() {
+  return h("div.preferences",
+    select({ "aria-label": t("Language"), value: language,
+      onchange: (event) => setLanguage(localStorage.language = event.target.value) }, Object.entries(LANGUAGES)),
+    select({ "aria-label": t("Theme"), value: localStorage.theme, onchange: (event) => setTheme(event.target.value) },
+      [["auto", t("Auto")], ["light", t("Light")], ["dark", t("Dark")]]));
+}
+
+function sidebar() {
+  const [place, name] = path();
+  return h("header.sidebar",
+    button(t("Skip to content"), focusContent, { class: "skip" }),
+    h("div.brand", h("img", { src: "/static/logo.svg", alt: "" }), "Sundog",
+      h("small", document.documentElement.dataset.version)),
+    h("nav", { "aria-label": t("Clusters") },
+      h("a", { href: "#/", ...current(!place) }, t("All clusters")),
+      worstFirst().map((cluster) => h("a.state", { key: cluster.name, href: link(cluster, "overview"),
+        class: toneOf(health(cluster).word), ...current(name === cluster.name) },
+      h("span", cluster.name), h("small", said(health(cluster).word)))),
+      h("a", { href: "#/builder", ...current(place === "builder") }, t("New cluster"))),
+    preferences(),
+    h("div.user", h("span", session.user), button(t("Log out"), logOut)));
+}
+
+function page() {
+  const cutOff = !live.connected && banner("bad", t("The console does not answer. This page may be out of date. Trying again…"));
+  if (!session.user) return session.ended ? loginPage(preferences()) : cutOff;
+  return [sidebar(), h("main", { key: "content", tabindex: -1 }, cutOff, guarded(content)), guarded(lastAction), guarded(actionDialog),
+    session.ended && loginDialog()];
+}
+
+setTheme(localStorage.theme ?? "auto");
+await Promise.all([setLanguage(preferredLanguage()), connect()]);
+mount(document.getElementById("console"), page);
+setInterval(redraw, FRESH_MS / 2);
+document.addEventListener("visibilitychange", redraw);
+addEventListener("hashchange", () => {
+  if (!document.activeElement.closest(".tabs")) focusContent();
+  scrollTo(0, 0);
+  redraw();
+});

@@ -1,0 +1,116 @@
+// One cluster as a picture: hosts with their groups, a rail for each link, and the votes.
+import { moveGroup } from "../actions/groups.js";
+import { may } from "../base/api.js";
+import { h } from "../base/dom.js";
+import { said, t } from "../base/language.js";
+import { query } from "../base/query.js";
+import { link } from "../base/route.js";
+import { state, toneOf } from "../base/widgets.js";
+import { groupState, hostOf, hostState } from "./health.js";
+
+const ICONS = {
+  node: "M3 4h18v7H3zM3 13h18v7H3zM6.5 7.5h1M6.5 16.5h1",
+  disk: "M4 6c0-4 16-4 16 0s-16 4-16 0v12c0 4 16 4 16 0V6M4 12c0 4 16 4 16 0",
+  other: "M2 12c5-9 15-9 20 0c-5 9-15 9-20 0zM9 12a3 3 0 1 0 6 0a3 3 0 1 0-6 0",
+};
+const RAIL_GAP = 26;
+const DENSE_FROM = 25;
+const GLIDE_MS = 600;
+let dragged = null;
+let shown = { cluster: null };
+
+const icon = (kind) => h("svg.icon", { viewBox: "0 0 24 24", "aria-hidden": true }, h("path", { d: ICONS[kind] ?? ICONS.other }));
+
+/** Where the groups that have changed their host are drawn at present. */
+function departures(cluster) {
+  const before = shown.cluster?.name === cluster.name && shown.cluster !== cluster ? shown.cluster.status.groups : null;
+  shown = { cluster };
+  const places = new Map();
+  if (!before || matchMedia("(prefers-reduced-motion)").matches) return places;
+  for (const element of document.querySelectorAll(".picture [data-group]")) {
+    const name = element.dataset.group;
+    const [then, now] = [before[name], cluster.status.groups[name]];
+    if (then && now && hostOf(then) !== hostOf(now)) places.set(name, element.getBoundingClientRect());
+  }
+  return places;
+}
+
+function glide(element, from) {
+  const to = element.getBoundingClientRect();
+  const frames = { transform: [`translate(${from.x - to.x}px, ${from.y - to.y}px)`, "none"] };
+  // All places are read before the first animation starts: one layout serves all.
+  queueMicrotask(() => element.animate(frames, { duration: GLIDE_MS, easing: "ease-in-out" }));
+}
+
+function chip(cluster, name, dense, from) {
+  const group = cluster.status.groups[name];
+  const word = groupState(cluster.status, group);
+  return h("a.chip", { key: name, class: toneOf(word), href: link(cluster, "groups", name), "data-group": name,
+    title: said(word), created: from && ((element) => glide(element, from)) },
+  h("strong.state", { class: toneOf(word) }, name), (!dense || word !== "online") && h("span", said(word)),
+  !dense && h("small", Object.keys(group.resources).join(" · ")));
+}
+
+/** Host -> link -> the states of that link towards the other hosts that are up, in both directions. */
+export function linkStates(cluster) {
+  const { nodes } = cluster.status;
+  const found = new Map(Object.keys(nodes).map((name) => [name, new Map()]));
+  for (const { from, to, link: name, state: word } of (may(cluster, "read") && query(cluster, "links")?.links?.links) || []) {
+    for (const [host, peer] of [[from, to], [to, from]]) {
+      const links = found.get(host) ?? new Map();
+      if (!links.has(name)) links.set(name, new Set());
+      if (nodes[peer]?.state === "up") links.get(name).add(word);
+    }
+  }
+  return found;
+}
+
+export const linkNames = (states) => [...new Set([...states.values()].flatMap((links) => [...links.keys()]))];
+
+function wiring(names, links, up) {
+  return names.length > 0 && h("svg.wiring", { height: RAIL_GAP * names.length + 10 }, names.map((name, index) => {
+    const [x, y, states] = [24 + 10 * (names.length - 1 - index), RAIL_GAP * (index + 1), links.get(name)];
+    const word = up ? ["up", "lost", "unheard"].find((one) => states?.has(one)) ?? "unknown" : "down";
+    return h("g", { class: toneOf(word) }, h("line.rail", { x1: 0, x2: "100%", y1: y, y2: y }), states && [
+      h("line.drop", { x1: x, x2: x, y1: 0, y2: y }),
+      word === "up" ? h("circle", { cx: x, cy: y, r: 4 }) : h("path", { d: `M${x - 4} ${y - 4}l8 8m0-8l-8 8` }),
+      h("text", { x: 24 + 10 * names.length, y: y - 6 }, `${name} · ${said(word)}`)]);
+  }));
+}
+
+function votes(cluster) {
+  const quorum = may(cluster, "read") && cluster.status.mode !== "single" && query(cluster, "quorum")?.quorum;
+  if (!quorum) return null;
+  const holders = Object.entries(quorum.holders);
+  const answers = ([, one]) => /^(answers|stands by:|votes in place)/.test(one.state);
+  const drawn = holders.length > 7 ? holders.filter((one) => one[1].kind !== "node" || !answers(one)) : holders;
+  return h("div.votes", h("div", h("h3", t("Votes")), h("span.muted", t("{n} of {all} answer, {needed} needed",
+    { n: holders.filter(answers).length, all: holders.length, needed: quorum.majority[0] ?? "–" }))),
+  drawn.map(([name, one]) => h("div.vote", { key: name }, icon(one.kind),
+    h("div", h("strong", name), " ", h("span.muted", said(one.kind)), h("div", state(one.state, answers([name, one]) ? "good" : "bad"))))));
+}
+
+export function picture(cluster) {
+  const { status } = cluster;
+  const dense = Object.keys(status.groups).length >= DENSE_FROM;
+  const from = departures(cluster);
+  const chips = new Map([null, ...Object.keys(status.nodes)].map((name) => [name, []]));
+  for (const [name, group] of Object.entries(status.groups)) {
+    (chips.get(hostOf(group)) ?? chips.get(null)).push(chip(cluster, name, dense, from.get(name)));
+  }
+  const states = linkStates(cluster);
+  const rails = linkNames(states);
+  const takes = (name) => dragged && may(cluster, "manage", dragged) && ![null, name].includes(hostOf(status.groups[dragged]));
+  const host = (name) => h("div.slot", { key: name },
+    h("div.host", { class: `${toneOf(hostState(status, name))} ${takes(name) ? "target" : ""}`, "data-host": name,
+      ondragover: (event) => takes(name) && event.preventDefault(),
+      ondrop: (event) => { event.preventDefault(); moveGroup(cluster, dragged, name); } },
+    h("div.host-head", icon("node"), h("h3", name), name === status.leader && h("span.tag", t("leader")), state(hostState(status, name))),
+    h("div.chips", chips.get(name).length ? chips.get(name) : h("p.muted", t("No groups")))),
+    wiring(rails, states.get(name), status.nodes[name].state === "up"));
+  return h("div.picture", { class: dense ? "dense" : "", ondragstart: (event) => { dragged = event.target.dataset?.group; },
+    ondragend: () => { dragged = null; } },
+  h("div.hosts", Object.keys(status.nodes).map(host)),
+  chips.get(null).length > 0 && h("div.homeless", h("h3", t("Not running")), h("div.chips", chips.get(null))),
+  votes(cluster));
+}

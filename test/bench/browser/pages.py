@@ -1,0 +1,136 @@
+"""The console in Chromium. usage: PYTHONPATH=lib:test python test/bench/browser/pages.py scale|cut [FOLDER]
+
+scale: first view and updates with 5 clusters of 32 hosts and 500 groups each; the coordinators are stand-ins.
+cut:   how long after the cluster the picture shows a power cut, in a lab; as root.
+With FOLDER, screenshots are written there, those of docs/console.md among them.
+"""
+import copy
+import os
+import statistics
+import sys
+import tempfile
+import time
+from contextlib import ExitStack
+from pathlib import Path
+
+from playwright.sync_api import expect
+
+from lab.console import shop_site
+from lab.console.stand_in import standing_in, status_of
+from lab.console.window import DESKTOP, PHONE, chromium, opened
+from sundog.incident.story import seconds
+from unit.console.served import serve
+
+#: `shown(selector)` promises the wall clock's seconds after the first frame that has such an element.
+SHOWN = """window.shown = (selector) => new Promise((resolve) => {
+    const look = () => document.querySelector(selector) ? setTimeout(() => resolve(Date.now() / 1000))
+                                                        : requestAnimationFrame(look);
+    requestAnimationFrame(look); });
+window.first = shown(".cluster:nth-of-type(5), [data-group]");"""
+ROUNDS = 7
+
+
+def report(what, rounds):
+    """Processor time, of Chromium, console and stand-ins together, depends less on what else the machine does."""
+    wall, processor = ([1000 * one for one in column] for column in zip(*rounds))
+    print(f"{what}: median {statistics.median(wall):.0f} ms, worst {max(wall):.0f} ms; processor time "
+          f"{statistics.median(processor):.0f} ms; load {os.getloadavg()[0]:.1f}", flush=True)
+
+
+def shoot(window, name, place=None, height=DESKTOP["height"], width=DESKTOP["width"]):
+    if sys.argv[2:]:
+        window.page.set_viewport_size({"width": width, "height": height})
+        window.settle() if place is None else window.go(place)
+        window.page.wait_for_timeout(1500)
+        window.page.screenshot(path=Path(sys.argv[2], f"{name}.png"))
+
+
+def scale(stack, folder):
+    hosts, groups = [f"n{n}" for n in range(1, 33)], [f"app{n:03}" for n in range(500)]
+    servers = {name: stack.enter_context(standing_in(folder / name, status_of(name, hosts, groups)))
+               for name in ("billing", "files", "mail", "orders", "web")}
+    console = stack.enter_context(serve({name: [one.server_address] for name, one in servers.items()}, folder))
+    window = stack.enter_context(opened(stack.enter_context(chromium()), console))
+    page, orders = window.page, servers["orders"]
+    page.add_init_script(SHOWN)
+    tab, system = page.context.new_cdp_session(page), page.context.browser.new_browser_cdp_session()
+
+    def processor_s():
+        processes = system.send("SystemInfo.getProcessInfo")["processInfo"]
+        return time.process_time() + sum(one["cpuTime"] for one in processes)
+
+    def load():
+        tab.send("Network.clearBrowserCache")
+        page.wait_for_timeout(1000)
+        before = processor_s()
+        page.reload()
+        return page.evaluate("async () => await first - performance.timeOrigin / 1000"), processor_s() - before
+
+    def lose(host):
+        status = copy.deepcopy(orders.status)
+        status["nodes"][host]["state"] = "down"
+        for index, group in enumerate(one for one in status["groups"].values() if one["owner"] == host):
+            group["owner"] = hosts[-1 - index]
+        page.wait_for_timeout(1000)
+        page.evaluate(f"() => {{ window.next = shown('[data-host={host}].bad'); }}")
+        before, began = processor_s(), time.time()
+        orders.show(status)
+        return page.evaluate("next") - began, processor_s() - before
+
+    report("first view, all clusters", [load() for _ in range(ROUNDS)])
+    window.go("cluster/orders/overview")
+    report("first view, one cluster's picture", [load() for _ in range(ROUNDS)])
+    report("a host fails and its groups move", [lose(host) for host in hosts[2:2 + ROUNDS]])
+    shoot(window, "large")
+    servers["mail"].show(None)
+    shoot(window, "clusters", "")
+
+
+def cut(stack, folder):
+    browser = stack.enter_context(chromium())
+    lab = stack.enter_context(shop_site.running(folder))
+    console = stack.enter_context(serve({"shop": shop_site.sockets(lab)}, folder))
+    window, client = stack.enter_context(opened(browser, console)), console.browser()
+    page = window.page
+    window.go("cluster/shop/overview")
+    for host in ("n3", "n1"):
+        assert client.ask("request", request="move", group="web", node=host).json["ok"]
+        expect(window.chip(host, "web")).to_contain_text("online")
+    window.go("cluster/shop/groups/web")
+    window.button("Move").click()
+    shoot(window, "move", height=700)
+    page.keyboard.press("Escape")
+    shoot(window, "what-if", "cluster/shop/what-if?fail=n1", 640)
+    window.go("cluster/shop/configuration")
+    window.unfold("groups.web", "groups.web.resources")
+    window.enter("groups.web.failback", "automatic")
+    page.locator("[data-path='groups.web']").evaluate("(fold) => { fold.scrollIntoView(); scrollTo(0, 0); }")
+    shoot(window, "builder", height=1000)
+
+    window.go("cluster/shop/overview")
+    page.evaluate(SHOWN + """window.moments = Promise.all([shown("[data-host=n1].bad"),
+        shown("[data-host=n2] [data-group=web]"), shown("[data-host=n2] [data-group=web].good")]); null""")
+    cut_at = time.time()
+    lab.kill("n1")
+    expect(window.chip("n2", "web")).to_contain_text("online")
+    for code, shown_at in zip(("NODE-DOWN", "TAKEOVER", "GROUP-ONLINE"), page.evaluate("moments")):
+        known_at = min(at for one in client.ask("journal", codes=code).json["entries"]
+                       if (at := seconds(one["time"])) > cut_at)
+        print(f"{code}: in the journal {known_at - cut_at:.2f} s after the cut, in the picture "
+              f"{shown_at - known_at:.2f} s later; load {os.getloadavg()[0]:.1f}")
+    shoot(window, "overview")
+    window.main.get_by_role("link", name="n1 is lost").click()
+    shoot(window, "incident")
+    for view in ("groups/web", "hosts", "events", "operations"):
+        shoot(window, view.partition("/")[0], f"cluster/shop/{view}")
+    window.field("Theme").select_option("dark")
+    window.field("Language").select_option("ja")
+    shoot(window, "monitors", "cluster/shop/monitors?hours=1", 680)
+    shoot(window, "phone", "cluster/shop/overview", 1100, PHONE["width"])
+
+
+if __name__ == "__main__":
+    if sys.argv[1:2] not in (["scale"], ["cut"]):
+        sys.exit(__doc__)
+    with tempfile.TemporaryDirectory() as scratch, ExitStack() as held:
+        {"scale": scale, "cut": cut}[sys.argv[1]](held, Path(scratch))

@@ -1,0 +1,24 @@
+"""One browser for each file: Playwright's event loop must be gone before other tests run theirs."""
+import pytest
+
+from lab.console.window import chromium, opened
+
+
+@pytest.fixture(scope="module")
+def browser():
+    with chromium() as started:
+        yield started
+
+
+@pytest.fixture(scope="module")
+def logged_in(browser, console):
+    with opened(browser, console) as window:
+        yield window
+
+
+@pytest.fixture
+def window(logged_in):
+    """At the first page. The tests of a file share one window, as a new one takes a second."""
+    yield logged_in
+    logged_in.page.keyboard.press("Escape")
+    logged_in.go("")

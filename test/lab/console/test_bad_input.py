@@ -1,0 +1,127 @@
+"""What goes wrong around the console is said in words; nothing is lost, and text stays text."""
+import re
+
+import pytest
+from playwright.sync_api import expect
+
+from lab.console.stand_in import standing_in, status_of
+from lab.console.window import opened
+from sunlab.demo.shop import PARTS
+from unit.console.served import serve, until
+
+MARKUP = "<img src=x>"
+STATUS = status_of("annex", ["n1", "n2"], [MARKUP, "constructor"])
+
+
+@pytest.fixture(scope="module")
+def annex(tmp_path_factory):
+    with standing_in(tmp_path_factory.mktemp("annex") / "control", STATUS) as server:
+        yield server
+
+
+@pytest.fixture(scope="module")
+def console(annex, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("console")
+    with serve({"annex": [annex.server_address], "remote": [folder / "nobody"]}, folder) as served:
+        yield served
+
+
+def asked(annex, op):
+    return [request for request in annex.asked if request["op"] == op]
+
+
+def test_a_name_with_markup_stays_text_in_the_page_the_command_and_the_request(window, annex):
+    window.go("cluster/annex/overview")
+    window.chip("n1", MARKUP).drag_to(window.page.locator("[data-host=n2]"))
+    expect(window.dialog).to_contain_text(f"sundog group move '{MARKUP}' --node n2")
+    window.confirm("Move")
+    assert [(one["group"], one["node"]) for one in asked(annex, "request")] == [(MARKUP, "n2")]
+    window.chip("n1", MARKUP).click()
+    expect(window.main.locator("h2").first).to_have_text(MARKUP)
+    expect(window.page.locator("img[src=x]")).to_have_count(0)
+    # Had it become an element, axe would have said so too.
+    window.main.evaluate("(main) => main.append(new Image(9, 9))")
+    assert "image-alt" in "".join(window.findings())
+
+
+def test_ten_thousand_events_come_in_pages(window, annex):
+    annex.entries = [{"time": "2026-01-01T00:00:00Z", "severity": "error", "code": "NOTE", "group": "", "host": "n1",
+                      "text": f"{MARKUP} {number}", "remedy": "see `svcs -x`"} for number in range(10_000)]
+    window.go("cluster/annex/events")
+    window.button("Load older events").click()
+    expect(window.main).to_contain_text("1–100 of 10000")
+    window.button("Next").click()
+    expect(window.main.locator("tbody tr").first).to_contain_text(f"{MARKUP} 9899")
+    expect(window.main.locator("tbody tr")).to_have_count(100)
+    annex.entries = []
+
+
+def test_a_form_and_a_draft_outlive_the_session(window, console, annex):
+    window.go("builder")
+    window.field("cluster").fill("kept")
+    console.end_sessions()
+    expect(window.page.get_by_role("heading", name="Your session has ended")).to_be_visible()
+    assert window.findings() == []
+    window.give_password()
+    expect(window.field("cluster.yaml")).to_have_value(re.compile("cluster: kept"))
+    window.page.reload()
+    expect(window.field("cluster")).to_have_value("kept")
+
+    window.go("cluster/annex/events")
+    window.button("Write a note").click()
+    window.field("Text").fill("half a sen")
+    console.end_sessions()
+    window.give_password()
+    window.confirm("Write a note")
+    assert [one["text"] for one in asked(annex, "note")] == ["half a sen"]
+
+
+def test_what_the_page_asks_by_itself_does_not_prolong_the_session(window, console, annex):
+    window.go("cluster/annex/incidents")
+    session = list(console.console.sessions.open.values())[-1]
+    used_at = session.used_at
+    with window.page.expect_response("**/incidents"):
+        annex.show({**STATUS, "version": 2})
+    assert session.used_at == used_at
+    with window.page.expect_response("**/journal"):
+        window.main.get_by_role("link", name="Events").click()
+    until(lambda: session.used_at > used_at)
+
+
+def test_files_are_imported_edited_and_exported_without_a_cluster(window):
+    window.go("builder")
+    window.field("cluster.yaml").fill("nodes:\n\tn1: {}")
+    expect(window.main).to_contain_text("a tab where YAML wants spaces")
+    window.field("Import").set_input_files([PARTS / "zones/web1.cfg", PARTS / "cluster.yaml"])
+    expect(window.main.get_by_role("status")).to_have_text("Valid")
+    window.enter("cluster", "mall")
+    window.unfold("groups.web", "groups.db")
+    window.button("Remove groups.web.nodes.0").click()
+    window.enter("groups.web.nodes", "n1")
+    window.field("groups.db.nodes in one word").select_option("any")
+    with window.page.expect_download() as download:
+        window.button("Export").click()
+    archive = download.value.path().read_bytes()
+    edited = (PARTS / "cluster.yaml").read_bytes().replace(b"cluster: shop", b"cluster: mall")
+    assert edited.replace(b"[n2, n3, n1]", b"any").replace(b"[n1, n2, n3]", b"[n2, n3, n1]") in archive
+    assert (PARTS / "zones/web1.cfg").read_bytes() in archive
+
+
+def test_the_administrator_of_one_group_is_offered_only_that(browser, console, annex):
+    annex.rights["alice"] = {"read": False, "manage": False, "configure": False, "groups": ["constructor"]}
+    with opened(browser, console, "alice") as window:
+        window.go("cluster/annex/groups")
+        expect(window.main.get_by_role("rowheader")).to_have_text(["constructor"])
+        expect(window.button("Move")).to_be_visible()
+        expect(window.field("Views").get_by_role("link")).to_have_text(["Overview", "Groups", "Monitors", "Events"])
+
+
+def test_a_silent_cluster_comes_first_and_keeps_its_last_picture(window, annex):
+    expect(window.main.locator("h2")).to_have_text(["remote", "annex"])
+    expect(window.main.locator("article").first).to_contain_text("This cluster does not answer.")
+    window.go("cluster/annex/overview")
+    annex.show(None)
+    expect(window.main).to_contain_text("This is the last state that it reported.")
+    expect(window.chip("n2", "constructor")).to_be_visible()
+    annex.show(STATUS)
+    expect(window.main.locator(".pill")).to_have_text("healthy")

@@ -1,0 +1,183 @@
+"""The console in a browser, on a lab cluster with pools, a zone and addresses. The power cut comes last."""
+import re
+import shlex
+
+import pytest
+from playwright.sync_api import expect
+
+from lab.console import shop_site
+from lab.console.window import PHONE, opened
+from sundog.cli.main import sundog
+from sunlab.demo.shop import NODES
+from unit.console.served import serve, until
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(300)]
+VIEWS = ["", *(f"cluster/shop/{view}" for view in (
+    "overview", "groups", "groups/db", "hosts", "monitors", "incidents", "events?severity=warning", "what-if?fail=n1",
+    "operations", "configuration"))]
+
+
+@pytest.fixture(scope="module")
+def lab(tmp_path_factory):
+    with shop_site.running(tmp_path_factory.mktemp("shop")) as up:
+        yield up
+
+
+@pytest.fixture(scope="module")
+def console(lab, tmp_path_factory):
+    with serve({"shop": shop_site.sockets(lab)}, tmp_path_factory.mktemp("console")) as served:
+        yield served
+
+
+@pytest.fixture(scope="module")
+def ask(console):
+    client = console.browser()
+    return lambda op, **words: client.ask(op, **words).json
+
+
+def owner(ask, group):
+    def online():
+        entry = ask("status")["status"]["groups"][group]
+        return entry["state"] == "online" and entry["owner"]
+    return until(online)
+
+
+def commands_are_understood(place):
+    """`sundog` itself parses each command line that is shown."""
+    for line in place.locator(".command code").all_inner_texts():
+        command, words = sundog, shlex.split(line)[1:]
+        while hasattr(command, "get_command"):
+            command = command.get_command(None, words.pop(0))
+            assert command, line
+        command.make_context(line, words)
+
+
+def fill_in(window, name, within=None, **fields):
+    window.button(name, within).click()
+    for label, text in fields.items():
+        window.dialog.get_by_label(label).fill(text)
+    window.settle()
+    commands_are_understood(window.dialog)
+
+
+def carry_out(window, name, within=None, **fields):
+    fill_in(window, name, within, **fields)
+    window.confirm(name)
+
+
+def test_a_group_is_moved_by_the_keyboard_alone(window, ask):
+    page, source = window.page, owner(ask, "db")
+    target = [node for node in NODES if node != source][-1]
+    for control in (window.main.get_by_role("link", name="shop"), window.chip(source, "db"), window.button("Move")):
+        window.tab_to(control)
+        page.keyboard.press("Enter")
+    expect(window.dialog.get_by_role("combobox")).to_be_focused()
+    page.keyboard.press("End")
+    expect(window.dialog).to_contain_text(re.compile(f"Stops on {source}.*data.*Starts on {target}.*Time away"))
+    expect(window.dialog).to_contain_text(f"sundog group move db --node {target}")
+    assert window.findings() == []
+    window.tab_to(window.button("Move", window.dialog))
+    page.keyboard.press("Enter")
+    expect(page.get_by_label("Last action")).to_contain_text(f"db online {target}")
+    assert owner(ask, "db") == target
+    expect(page.locator("details", has_text=f"What SMF says on {target}")).to_contain_text("State: online since")
+
+
+def test_a_restart_brings_a_group_back_on_its_host(window, ask):
+    host, epoch = owner(ask, "db"), ask("status")["status"]["groups"]["db"]["epoch"]
+    window.go("cluster/shop/groups/db")
+    carry_out(window, "Restart")
+    assert owner(ask, "db") == host and ask("status")["status"]["groups"]["db"]["epoch"] > epoch
+
+
+def test_maintenance_begins_and_ends_by_clicks(window, ask):
+    host = owner(ask, "db")
+    for view, name, row in (("hosts", "Drain", host), ("monitors", "Freeze", None), ("operations", "Suspend", None),
+                            ("operations", "Stretch time-outs", None)):
+        window.go(f"cluster/shop/{view}")
+        carry_out(window, name, row and window.row(row), Reason="it's <b>patch</b> day")
+        window.go("cluster/shop/overview")
+        expect(window.main.locator(".banner")).to_contain_text("it's <b>patch</b> day")
+        until(lambda: host not in (owner(ask, "db"), owner(ask, "web")))
+        carry_out(window, "Resume")
+        expect(window.main.locator(".banner")).to_have_count(0)
+    assert ask("status")["status"]["maintenance"] == []
+
+
+def test_a_form_edit_is_applied_with_the_comments_and_another_persons_change(window, ask, lab):
+    window.go("cluster/shop/configuration")
+    window.unfold("groups.db", "groups.db.monitors")
+    window.field("New type in groups.db.monitors").select_option("tcp")
+    window.enter("New name in groups.db.monitors", "port")
+    expect(window.main).to_contain_text("has no 'port'")
+    window.enter("groups.db.monitors.port.port", "5432")
+    expect(window.main).to_contain_text("Valid, not applied yet")
+
+    before = ask("export")
+    theirs = before["source"].replace("{type: syslog}", "{type: syslog, facility: local3}  # theirs")
+    assert ask("apply", source=theirs, files=before["files"])["ok"]
+    expect(window.main).to_contain_text("was applied while you were editing")
+    window.button("Review and apply").click()
+    expect(window.dialog).to_contain_text("was applied while you were editing")
+    expect(window.button("Apply", window.dialog)).to_be_disabled()
+    window.confirm("Cancel")
+
+    window.button("Merge").click()
+    window.button("Review and apply").click()
+    expect(window.dialog).to_contain_text("Nothing stops.")
+    window.confirm("Apply")
+    both = theirs.replace("alerts:", "      port: {type: tcp, port: 5432}\nalerts:")
+    until(lambda: lab.path("n3", "/etc/sundog/cluster.yaml").read_text() == both)
+
+    expect(window.button("Roll back")).to_have_count(2)
+    carry_out(window, "Roll back", window.row(str(before["version"])))
+    expect(window.field("cluster.yaml")).to_have_value(before["source"])
+
+
+@pytest.mark.parametrize("options, heading", [
+    ({}, "All clusters"), ({"locale": "ja-JP", "color_scheme": "dark", "viewport": PHONE}, "すべてのクラスタ")],
+    ids=["english-light-desktop", "japanese-dark-phone"])
+def test_axe_finds_nothing_in_any_view(browser, console, options, heading):
+    with opened(browser, console, **options) as window:
+        expect(window.page.locator("h1")).to_have_text(heading)
+        findings = []
+        for view in VIEWS:
+            window.go(view)
+            expect(window.page.get_by_role("alert")).to_have_count(0)
+            commands_are_understood(window.main)
+            findings += window.findings()
+        assert findings == []
+
+
+def test_trials_show_their_results_and_pass_axe(window):
+    for view, name, fields, result in (
+            ("monitors", "Test", {}, "good"), ("monitors", "Replay", {}, "Failures with these settings"),
+            ("operations", "Test", {}, "Sent."), ("operations", "Preflight", {}, "active"),
+            ("operations", "Allow a user", {"User": "nosuchuser"}, "n3: "),
+            ("operations", "Rehearse", {"Number of faults": "2"}, "Worst time away")):
+        window.go(f"cluster/shop/{view}")
+        fill_in(window, name, **fields)
+        window.button(name, window.dialog).click()
+        expect(window.dialog).to_contain_text(result)
+        assert name != "Preflight" or window.findings() == []
+        window.confirm("Close")
+    fill_in(window, "Stop the cluster")
+    expect(window.button("Stop the cluster", window.dialog)).to_be_disabled()
+
+
+def test_the_picture_follows_a_power_cut_to_where_the_forecast_said(window, ask, lab):
+    dead = owner(ask, "web")
+    window.go("cluster/shop/what-if")
+    window.field(dead).check()
+    heir = window.row("web").get_by_role("cell").nth(1).inner_text()
+    window.go("cluster/shop/overview")
+    expect(window.chip(dead, "web")).to_contain_text("online")
+    lab.kill(dead)
+    expect(window.chip(heir, "web")).to_contain_text("online")
+    expect(window.page.locator(f"[data-host={dead}] .host-head .state")).to_have_text(re.compile("down|out"))
+    window.main.get_by_role("link", name=f"{dead} is lost").first.click()
+    window.row(re.compile("^web$")).get_by_role("link").click()
+    expect(window.main.locator(".bars").first).to_contain_text(re.compile(f"starts on {heir}.*zpool.*zone.*ip"))
+    assert window.findings() == []
+    window.field("Language").select_option("ja")
+    expect(window.main).to_contain_text(f"{dead} が応答なし")

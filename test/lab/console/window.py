@@ -1,0 +1,109 @@
+"""Debian's Chromium with the console in it, driven as a person would: by roles and labels."""
+from contextlib import contextmanager
+
+from axe_playwright_python.sync_playwright import Axe
+from playwright.sync_api import expect, sync_playwright
+
+from unit.console.served import PASSWORD, USER
+
+PATIENCE_MS = 60_000
+DESKTOP, PHONE = {"width": 1360, "height": 860}, {"width": 360, "height": 740}
+
+
+@contextmanager
+def chromium():
+    """It reaches loopback only. The consoles of tests make their own certificates."""
+    expect.set_options(timeout=PATIENCE_MS)
+    with sync_playwright() as playwright:
+        browser = playwright.chromium.launch(executable_path="/usr/bin/chromium", args=[
+            "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-gpu",
+            "--ignore-certificate-errors"])
+        try:
+            yield browser
+        finally:
+            browser.close()
+
+
+@contextmanager
+def opened(browser, console, user=USER, **options):
+    """A window after the login. A script error or a breach of the content policy fails the test."""
+    with browser.new_context(**{"viewport": DESKTOP, "locale": "en-GB", **options}) as context:
+        context.set_default_timeout(PATIENCE_MS)
+        page, errors = context.new_page(), []
+        page.on("pageerror", lambda error: errors.append(error.stack))
+        page.on("console", lambda line: "Content Security Policy" in line.text and errors.append(line.text))
+        page.on("dialog", lambda dialog: dialog.accept())
+        try:
+            page.goto(console.url)
+            expect(page.locator("[name=user]")).to_be_focused()
+            page.keyboard.insert_text(user)
+            page.keyboard.press("Tab")
+            window = Window(page)
+            window.give_password()
+            yield window
+        finally:
+            assert errors == []
+
+
+class Window:
+    def __init__(self, page):
+        self.page, self.main, self.dialog = page, page.locator("main"), page.locator("dialog[aria-labelledby=action]")
+
+    def give_password(self):
+        expect(self.page.locator("[name=password]")).to_be_focused()
+        self.page.keyboard.insert_text(PASSWORD)
+        self.page.keyboard.press("Enter")
+        expect(self.page.locator("[name=password]")).to_have_count(0)
+
+    def go(self, place):
+        """Returns when the view is drawn with all its answers."""
+        self.page.evaluate("""(hash) => location.hash === hash || new Promise((drawn) => {
+            addEventListener("hashchange", () => setTimeout(drawn), {once: true});
+            location.hash = hash; })""", f"#/{place}")
+        self.settle()
+
+    def settle(self):
+        self.page.evaluate("new Promise((drawn) => setTimeout(drawn))")
+        expect(self.page.locator("[aria-busy]")).to_have_count(0)
+
+    def button(self, name, within=None):
+        return (within or self.main).get_by_role("button", name=name, exact=True)
+
+    def row(self, head):
+        return self.main.get_by_role("row").filter(has=self.page.get_by_role("rowheader", name=head))
+
+    def field(self, label):
+        return self.page.get_by_label(label, exact=True)
+
+    def enter(self, label, text):
+        self.field(label).fill(text)
+        self.field(label).press("Enter")
+        self.settle()
+
+    def unfold(self, *paths):
+        for path in paths:
+            self.page.locator(f"[data-path='{path}'] > * > [aria-expanded]").click()
+
+    def confirm(self, name):
+        self.button(name, self.dialog).click()
+        expect(self.dialog).to_have_count(0)
+
+    def chip(self, host, group):
+        return self.page.locator(f"[data-host='{host}'] [data-group='{group}']")
+
+    def tab_to(self, target):
+        element = target.element_handle()
+        for _ in range(60):
+            if element.evaluate("(element) => element === document.activeElement"):
+                return
+            self.page.keyboard.press("Tab")
+        raise AssertionError(f"the Tab key does not reach {target}")
+
+    def findings(self):
+        """Of axe-core with all its default rules, and a page that is wider than its window."""
+        if not self.page.evaluate("'axe' in window"):
+            self.page.evaluate(Axe().axe_script)
+        return self.page.evaluate("""async () => [
+            ...(await axe.run({resultTypes: ["violations"], preload: false})).violations.map(
+                ({id, nodes}) => `${location.hash} ${id}: ${nodes[0].html} ${nodes[0].failureSummary}`),
+            ...document.documentElement.scrollWidth > innerWidth ? [`${location.hash} is too wide`] : []]""")

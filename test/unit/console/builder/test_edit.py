@@ -1,0 +1,92 @@
+"""A form's edit changes its entry, and no comment."""
+import re
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from sundog.config.edit import CannotEdit
+from sundog.console.builder.edit import line_of, path_at, renamed, root_of, value_of, with_value
+
+TEXT = """\
+# 店 A
+cluster: shop    # B
+timing:          # C
+nodes:
+  n1: {addresses: [10.0.0.1,  # D
+                   10.0.1.1], votes: 1}
+  # E
+  n2:
+    addresses:   # F
+    - 10.0.0.2   # G
+    - 10.0.1.2
+fence:
+  n1:
+    - type: ipmi
+      user: 'root'
+groups:
+  web:           # H
+    start: >-
+      run it
+
+    watch: off
+    monitors: {}
+# I"""
+
+
+def paths(value, above=()):
+    for step, child in value.items() if isinstance(value, dict) else enumerate(value):
+        yield (*above, step), child
+        if not isinstance(child, str):
+            yield from paths(child, (*above, step))
+
+
+def entries(text):
+    return dict(paths(value_of(root_of(text))))
+
+
+def comments(text):
+    return re.findall("# .*", text)
+
+
+@pytest.mark.parametrize("path, value, old, new", [
+    (["cluster"], "mall", "shop ", "mall "),
+    (["cluster"], "no", "shop ", '"no" '),
+    (["timing", "timeout"], "2s", "timing:", "timing: {timeout: 2s}"),
+    (["nodes", "n1", "votes"], None, ", votes: 1", ""),
+    (["nodes", "n2", "addresses", 9], "::1", "10.0.1.2\n", '10.0.1.2\n    - "::1"\n'),
+    (["fence", "n1", 0, "type"], None, "type: ipmi\n      ", ""),
+    (["groups", "web", "watch", "every"], "5s", "off", "{every: 5s}"),
+    (["groups", "web", "monitors", "a"], {"type": "tcp"}, " {}", "\n      a: {type: tcp}"),
+    (["alerts", "a", "to", 0], "x@y", "\n# I", "\nalerts:\n  a: {to: [x@y]}\n# I"),
+    (["alerts", "a"], None, "", ""),
+])
+def test_only_the_entry_changes(path, value, old, new):
+    assert with_value(TEXT, path, value) == TEXT.replace(old, new)
+
+
+@settings(derandomize=True)
+@given(st.sampled_from([path for path, value in entries(TEXT).items() if isinstance(value, str)]),
+       st.text(st.characters(max_codepoint=0xD7FF, exclude_characters="#")))
+def test_any_text_stays_one_value_and_every_comment_stays(path, value):
+    edited = with_value(TEXT, path, value)
+    assert entries(edited)[path] == value and entries(edited).keys() == entries(TEXT).keys()
+    assert comments(edited) == comments(TEXT)
+
+
+def test_every_entry_can_be_removed():
+    for path in entries(TEXT):
+        edited = with_value(TEXT, path, None)
+        assert len(entries(edited)) == sum(other[:len(path)] != path for other in entries(TEXT))
+        assert edited.startswith("# 店 A") and edited.endswith("# I")
+
+
+def test_a_name_changes_unless_it_is_taken():
+    assert renamed(TEXT, ["groups", "web"], "www") == TEXT.replace("web", "www")
+    with pytest.raises(CannotEdit, match="n2 is taken"):
+        renamed(TEXT, ["nodes", "n1"], "n2")
+
+
+def test_places_and_paths_lead_to_each_other():
+    assert line_of(root_of(TEXT), ["fence", "n1", 0, "user"]) == 15
+    assert path_at(root_of(TEXT), 15, 13) == ["fence", "n1", 0, "user"]

@@ -1,0 +1,73 @@
+"""The builder's API: checks, merges, and files as people save them."""
+import base64
+
+import pytest
+
+from lab.console.stand_in import standing_in, status_of
+from sunlab.demo.shop import PARTS
+from unit.console.served import serve
+
+MAIN = "cluster.yaml"
+SHOP = {name: (PARTS / name).read_text() for name in (MAIN, "zones/web1.cfg")}
+
+
+@pytest.fixture(scope="module")
+def console(tmp_path_factory):
+    socket = tmp_path_factory.mktemp("console") / "control"
+    with standing_in(socket, status_of("shop", ["n1"], [])), serve({"shop": [socket]}, socket.parent) as served:
+        yield served
+
+
+@pytest.fixture(scope="module")
+def ask(console):
+    client = console.browser()
+    return lambda work, **words: client.post(f"/api/v1/builder/{work}", words).json
+
+
+def encoded(raw):
+    return base64.b64encode(raw).decode()
+
+
+def test_it_takes_a_session(console):
+    assert console.stranger().post("/api/v1/builder/schema", {}).status == 401
+
+
+def test_a_problem_comes_with_its_path_and_a_missing_file_by_name(ask):
+    assert ask("check", draft=SHOP)["usable"]
+    answer = ask("check", draft={MAIN: SHOP[MAIN].replace("timeout: 1s", "timeout: soon")}, base=SHOP)
+    assert not answer["usable"] and answer["missing"] == ["zones/web1.cfg"]
+    assert ["timing", "timeout"] in [one["path"] for one in answer["problems"]]
+    assert "+timing: {timeout: soon}" in answer["difference"]
+
+
+@pytest.mark.parametrize("mine, theirs, merged", [
+    ("A b c", "a B c", "A B c"), ("a c", "a b c d", "a c d"), ("a X c", "a X c", "a X c"),
+    ("a X c", "a Y c", "a <<<<<<< your draft X ======= Y >>>>>>> in force c"),
+    ("a c", "a Y c", "a <<<<<<< your draft ======= Y >>>>>>> in force c")])
+def test_a_merge_loses_nobodys_change(ask, mine, theirs, merged):
+    base, draft, other = ({MAIN: text.replace(" ", "\n")} for text in ("a b c", mine, theirs))
+    answer = ask("merge", base=base, draft=draft, theirs=other)
+    assert answer["draft"][MAIN].split() == merged.split() and answer["conflicts"] == merged.count("=======")
+
+
+def test_an_export_can_be_imported(ask):
+    assert ask("import", name="shop.tar", content=ask("export", draft=SHOP)["content"])["files"] == SHOP
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_file_from_windows_is_read(ask, encoding):
+    content = encoded("# 店\r\ncluster: a\r\n".encode(encoding))
+    assert ask("import", name="Shop.YML", content=content)["files"] == {MAIN: "# 店\ncluster: a\n"}
+
+
+@pytest.mark.parametrize("work, words, error", [
+    ("import", {"name": "a.yaml", "content": encoded("\n# 店".encode("shift_jis"))}, "not UTF-8 on line 2"),
+    ("import", {"name": "a.yaml", "content": encoded(b"#" * 300_000)}, "larger than 256 KiB"),
+    ("import", {"name": "a.tar", "content": encoded(b"text")}, "no tar archive"),
+    ("export", {"draft": {**SHOP, "../x": ""}}, "not a path inside"),
+    ("check", {"draft": {}}, "no cluster.yaml"),
+    ("edit", {"source": "a: [", "path": ["a"], "value": "b"}, "cluster.yaml:1"),
+    ("edit", {"source": "a: b", "path": [], "value": "b"}, "cannot change"),
+    ("edit", {"source": "a: b", "path": ["a"], "value": [1]}, "not made of texts")])
+def test_bad_input_is_named(ask, work, words, error):
+    assert error in ask(work, **words)["error"]

@@ -1,0 +1,141 @@
+"""A real console on a free port of loopback, in a thread, and a client for it. Only PAM is replaced."""
+import asyncio
+import http.client
+import json
+import threading
+import time
+from contextlib import contextmanager
+from http.cookies import SimpleCookie
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from sundog.console import tls
+from sundog.console.app import Server
+from sundog.console.endpoints import Endpoint, Local
+from sundog.console.main import listen
+from sundog.console.settings import Settings
+from sundog.console.state import Console
+from sundog.daemon.journal import Journal
+
+#: Every user has this password; a coordinator gives root all rights.
+USER, PASSWORD = "root", "correct horse"
+
+
+def until(test, within_s=60):
+    deadline = time.monotonic() + within_s
+    while not (found := test()):
+        assert time.monotonic() < deadline, "it did not come about"
+        time.sleep(0.02)
+    return found
+
+
+class Reply(NamedTuple):
+    status: int
+    headers: Any
+    text: str
+
+    @property
+    def json(self):
+        return json.loads(self.text)
+
+
+class Browser:
+    """Keeps cookies and the CSRF token, and checks the certificate."""
+
+    def __init__(self, port, certificate, token=""):
+        self.port, self.trust, self.cookies = port, tls.trusting(str(certificate)), {}
+        self.headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
+
+    @contextmanager
+    def open(self, method, path, words=None, headers=None):
+        connection = http.client.HTTPSConnection("127.0.0.1", self.port, context=self.trust, timeout=60)
+        try:
+            connection.request(method, path, json.dumps(words) if isinstance(words, dict) else words, {
+                "Cookie": "; ".join(map("=".join, self.cookies.items())), **self.headers, **(headers or {})})
+            yield connection.getresponse()
+        finally:
+            connection.close()
+
+    def send(self, method, path, words=None, headers=None):
+        with self.open(method, path, words, headers) as response:
+            for line in response.headers.get_all("Set-Cookie", ()):
+                self.cookies.update({name: one.value for name, one in SimpleCookie(line).items()})
+            return Reply(response.status, response.headers, response.read().decode())
+
+    def get(self, path):
+        return self.send("GET", path)
+
+    def post(self, path, words=None):
+        return self.send("POST", path, words)
+
+    def ask(self, op, cluster="shop", **words):
+        return self.post(f"/api/v1/clusters/{cluster}/{op}", words)
+
+    def log_in(self, user=USER, password=PASSWORD):
+        reply = self.post("/api/v1/session", {"user": user, "password": password})
+        self.headers["X-CSRF-Token"] = reply.json.get("csrf", "")
+        return reply
+
+    @contextmanager
+    def events(self):
+        """An iterator of (event, its JSON)."""
+        with self.open("GET", "/api/v1/events") as response:
+            assert response.status == 200
+            yield ((line[7:].strip().decode(), json.loads(response.readline()[6:]))
+                   for line in response if line.startswith(b"event: "))
+
+
+class Served:
+    def __init__(self, folder, port):
+        self.folder, self.port, self.url = folder, port, f"https://127.0.0.1:{port}"
+        self.certificate = folder / tls.CERTIFICATE
+        self.console = self.server = self.loop = None
+
+    def stranger(self, token=""):
+        return Browser(self.port, self.certificate, token)
+
+    def browser(self, user=USER):
+        made = self.stranger()
+        assert made.log_in(user).status == 200
+        return made
+
+    def end_sessions(self):
+        self.console.sessions.open.clear()
+        self.loop.call_soon_threadsafe(self.console.wake)
+
+    def journal(self):
+        return [json.loads(line) for line in (self.folder / "journal").read_text().splitlines()]
+
+
+async def passwords(user, password, address):
+    return "" if password == PASSWORD else "Authentication failure"
+
+
+@contextmanager
+def serve(clusters, folder, listener=None, **settings):
+    """`clusters`: name -> control sockets or Endpoints. Each has answered or failed once when this yields."""
+    with listener or listen("127.0.0.1", 0) as listener:
+        port = listener.getsockname()[1]
+        served = Served(Path(folder) / f"console-{port}", port)
+        certificate = tls.self_signed(str(served.folder))
+        journal = Journal(str(served.folder / "journal"), lambda text: None)
+        given = Settings({name: [one if isinstance(one, Endpoint) else Local(str(one)) for one in ways]
+                          for name, ways in clusters.items()}, **settings)
+
+        async def live():
+            served.loop, served.console = asyncio.get_running_loop(), Console(given, passwords, journal)
+            served.server = Server(served.console, certificate)
+            await served.server.live(listener)
+
+        thread = threading.Thread(target=lambda: asyncio.run(live()), daemon=True)
+        thread.start()
+        try:
+            until(lambda: not thread.is_alive() or served.server and served.server.started
+                  and all(feed.serial for feed in served.console.feeds.values()))
+            assert thread.is_alive()
+            yield served
+        finally:
+            if served.server:
+                served.server.should_exit = True
+            thread.join(30)
+            journal.close()

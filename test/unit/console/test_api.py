@@ -1,0 +1,211 @@
+"""The web API and its entry, over real HTTPS and the daemon's real control socket."""
+import ctypes
+import socket
+import ssl
+import threading
+from contextlib import suppress
+
+import jsonschema
+import pytest
+
+from sundog.console import app, feed, tls
+from sundog.console.endpoints import Remote
+from sundog.console.login import attempts, pam
+from sundog.console.login.sessions import Sessions
+from sundog.console.settings import Token
+from sundog.control.operations import COMMAND, OPERATIONS, READ, Operation, Word
+from unit.console.served import PASSWORD, serve, until
+from unit.control.desk import coordinator, users
+from unit.coordinator import group
+
+TOKENS = (Token("office", "o" * 32, "console"), Token("prometheus", "p" * 32, "metrics"),
+          Token("deploy", "d" * 32, "user", "ann"))
+MOVE = {"request": "move", "group": "web"}
+
+
+@pytest.fixture
+def shop(tmp_path, monkeypatch):
+    monkeypatch.setattr(feed, "RIGHTS_KEPT_S", 0)
+    monkeypatch.setattr(feed, "_AGAIN_S", 0.05)
+    with coordinator(tmp_path) as made:
+        made.held = users(monkeypatch)
+        yield made
+
+
+@pytest.fixture
+def console(shop, tmp_path):
+    with serve({"shop": [shop.path]}, tmp_path, tokens=TOKENS) as served:
+        yield served
+
+
+def first(events, test):
+    return next(told for _, told in events if test(told))
+
+
+def test_an_action_is_done_with_the_user_s_rights_and_is_in_both_journals(console, shop):
+    ann = console.browser("ann")
+    assert ann.ask("request", **MOVE, by="root").json == {"ok": True, "text": "accepted"}
+    assert ann.ask("request", request="move", group="payroll").status == 403
+    assert ann.ask("request", request="move", group="payroll", as_user="root").status == 400
+    assert shop.requests == [("move", "web")]
+    assert [one["text"] for one in ann.ask("log").json["entries"]] == ["ann from 127.0.0.1 (console) asks: move web"]
+    assert [(one["code"], one["user"], one["from"], one["text"]) for one in console.journal()][:2] == [
+        ("LOGIN", "ann", "127.0.0.1", "logged in by password"),
+        ("CONSOLE-ACTION", "ann", "127.0.0.1 (console)", "shop: request request=move group=web: accepted")]
+    assert "payroll" not in ann.get("/api/v1/clusters").text
+    assert "payroll" in console.browser("reader").get("/api/v1/clusters").text
+
+
+def test_wrong_requests_are_refused_in_words(console, shop):
+    root, path = console.browser(), "/api/v1/clusters/shop/request"
+    for reply, status, said in (
+            (root.ask("maintain", request="suspend", grup="web"), 400, "unknown word 'grup'"),
+            (root.ask("request", request="move"), 400, "group is missing"),
+            (root.ask("log", follow=True), 400, "follow"),
+            (root.post(path, b"{\xff"), 400, "not JSON"), (root.post(path, b"[]"), 400, "not a JSON object"),
+            (root.ask("permit", group="web"), 404, "no operation permit"), (root.get(path), 405, "Not Allowed"),
+            (root.ask("status", "<b>"), 404, "no cluster <b>"),
+            (root.ask("request", request="move", group="<img src=x>"), 409, "no group <img src=x>"),
+            (root.send("POST", path, headers={"Content-Length": "99999999"}), 413, "larger than")):
+        assert (reply.status, reply.headers["Content-Type"]) == (status, "application/json")
+        assert said in reply.json["error"]
+    assert shop.requests == []
+
+
+def test_an_operation_added_to_the_table_is_in_the_api_and_its_description(console, shop, monkeypatch):
+    async def double(call, number):
+        return {"ok": True, "twice": 2 * number}
+    monkeypatch.setitem(OPERATIONS, "double", Operation(COMMAND, READ, {"number": Word("number")}, "twice that"))
+    shop.control._handlers["double"] = double
+    root, described = console.browser(), console.stranger().get("/api/v1/openapi.json").json
+    assert root.ask("double", number=21).json["twice"] == 42
+    words = described["paths"]["/api/v1/clusters/{cluster}/double"]["post"]["requestBody"]["content"]
+    assert words["application/json"]["schema"]["properties"] == {"number": {"type": "integer"}}
+    schemas = described["components"]["schemas"]
+    jsonschema.validate(root.get("/api/v1/session").json, schemas["Session"])
+    jsonschema.validate(root.get("/api/v1/clusters").json["clusters"][0], schemas["Cluster"])
+
+
+def test_events_follow_the_cluster_its_silence_the_rights_and_the_session(console, shop):
+    ann = console.browser("ann")
+    with ann.events() as events:
+        shop.becomes(groups={"web": group(owner="n2"), "payroll": group()})
+        assert list(first(events, lambda one: one["status"]["groups"]["web"]["owner"] == "n2")["status"]["groups"]) \
+            == ["web"]
+        shop.stop()
+        silent = first(events, lambda one: not one["reachable"])
+        assert "svcs -x" in silent["error"] and silent["status"]["groups"]["web"]["owner"] == "n2"
+        assert ann.ask("request", **MOVE).status == 502
+        shop.start()
+        first(events, lambda one: one["reachable"])
+        shop.held["ann"] = []
+        shop.becomes(version=13)
+        assert "no rights" in first(events, lambda one: one["status"] is None)["error"]
+        cookies = dict(ann.cookies)
+        ann.send("DELETE", "/api/v1/session")
+        assert [name for name, _ in events] == ["ended"]
+    ann.cookies = cookies
+    assert ann.ask("status").json["error"] == "the session has ended"
+
+
+def test_another_host_is_followed_when_one_is_cut_off_or_hangs(shop, tmp_path, monkeypatch):
+    monkeypatch.setattr(feed, "ALIVE_WITHIN_S", 0.5)
+
+    def shown():
+        return console.console.feeds["shop"].status["node"]
+
+    thawed, hung = threading.Event(), []
+    with coordinator(tmp_path, "n2") as two, serve({"shop": [shop.path, two.path]}, tmp_path) as console:
+        root = console.browser()
+        shop.becomes(leader=None)
+        until(lambda: shown() == "n2")
+        shop.becomes(leader="n1")
+        for one in (shop, two):
+            one.tell = lambda *entry, one=one: hung.append(one.now["node"]) or thawed.wait()
+        try:
+            assert "may have been carried out" in root.ask("request", **MOVE).json["error"]
+            until(lambda: hung and shown() != hung[0])
+            assert len(hung) == 1
+        finally:
+            thawed.set()
+
+
+def test_a_console_outside_shows_a_cluster_by_its_token_and_certificate(console, shop, tmp_path):
+    trust, token = tls.trusting(str(console.certificate)), TOKENS[0].secret
+    with serve({"shop": [Remote(console.url, "shop", token, trust)], "token": [Remote(console.url, "shop", "x", trust)],
+                "trust": [Remote(console.url, "shop", token, tls.trusting(""))]}, tmp_path) as outside:
+        ann = outside.browser("ann")
+        good, wrong_token, untrusted = ann.get("/api/v1/clusters").json["clusters"]
+        assert list(good["status"]["groups"]) == ["web"]
+        assert "token is not known" in wrong_token["error"] and "not trusted" in untrusted["error"]
+        assert (ann.ask("request", **MOVE).status, ann.ask("quorum").status) == (200, 403)
+    assert shop.said() == ["ann from 127.0.0.1 (console) by way of office at 127.0.0.1 asks: move web"]
+    until(lambda: shop.control._followers == 1)
+
+
+def test_a_token_opens_only_what_its_access_names(console, shop):
+    office, prometheus, deploy = (console.stranger(one.secret) for one in TOKENS)
+    relayed = "/api/v1/relay/shop", {"op": "request", **MOVE, "as_user": "root"}
+    assert {reply.status for reply in (
+        prometheus.ask("status"), office.ask("status"), office.get("/metrics"), deploy.get("/metrics"),
+        prometheus.post(*relayed), deploy.post(*relayed), console.browser().post(*relayed),
+        office.post(relayed[0], {"op": "permit", "group": "web", "as_user": "root"}))} == {403}
+    assert deploy.ask("request", **MOVE).status == 200
+    assert shop.said() == ["ann from 127.0.0.1 (token deploy) asks: move web"]
+
+
+def test_nothing_is_told_or_done_without_session_and_csrf_token(console, shop):
+    browser, path = console.stranger(), "/api/v1/clusters/shop/request"
+    for closed in ("/api/v1/clusters", "/api/v1/events", "/api/v1/session", "/metrics", "/%61pi/v1/clusters"):
+        assert browser.send("GET", closed, headers={"Host": "x/y?"}).status == 401
+    login = {"user": "root", "password": PASSWORD}
+    assert browser.send("POST", "/api/v1/session", login, {"Content-Type": "text/plain"}).status == 415
+    headers = browser.log_in().headers
+    assert {"HttpOnly", "Secure", "SameSite=strict"} <= set(headers["Set-Cookie"].split("; "))
+    assert "default-src 'self'" in headers["Content-Security-Policy"] and "unsafe" not in str(headers)
+    for wrong in ({"X-CSRF-Token": ""}, {"X-CSRF-Token": "é"}, console.browser().headers,
+                  {"Sec-Fetch-Site": "same-site"}):
+        assert browser.send("POST", path, MOVE, wrong).status == 403
+    assert shop.requests == []
+
+
+def test_failed_logins_are_limited_and_journalled_without_the_password(console):
+    browser = console.stranger()
+    assert "guest has no rights" in browser.log_in("guest").json["error"]
+    assert [browser.log_in("ann", one).status for one in ("swordfish", "", "\ud800", "x" * 600, "a\0")] == [401] * 5
+    refused = browser.log_in("ann")
+    assert refused.status == 429 and int(refused.headers["Retry-After"]) > 0
+    assert browser.log_in(" reader ").status == 200
+    assert [one["code"] for one in console.journal()] == ["LOGIN-FAILED"] * 6 + ["LOGIN"]
+    assert "swordfish" not in str(console.journal())
+
+
+def test_a_connection_that_asks_nothing_is_closed(console, monkeypatch):
+    monkeypatch.setattr(app, "REQUEST_WITHIN_S", 0.05)
+    plain = socket.create_connection(("127.0.0.1", console.port), 60)
+    with suppress(ConnectionError, ssl.SSLEOFError), console.stranger().trust.wrap_socket(plain) as idle:
+        assert idle.recv(1) == b""
+
+
+def test_attempts_count_by_network_and_are_forgotten():
+    now = [0.0]
+    limit = attempts.Attempts(lambda: now[0])
+    assert not any(limit.begin(f"user{number}", f"fd00::{number}") for number in range(attempts.OF_ADDRESS))
+    assert (limit.begin("ann", "fd00::ff"), limit.begin("ann", "10.0.0.1")) == (attempts.WINDOW_S, 0)
+    now[0] += attempts.WINDOW_S
+    assert limit.begin("ann", "fd00::ff") == 0
+
+
+def test_a_session_ends_when_idle_and_at_last_however_busy():
+    now = [0.0]
+    sessions = Sessions(10, 25, lambda: now[0])
+    idle, busy, seen = sessions.begin("ann"), sessions.begin("ann"), []
+    for now[0] in (9, 18, 26):
+        seen.append((sessions.lasts(idle), sessions.lasts(busy)))
+        sessions.touch(busy)
+    assert seen == [(True, True), (False, True), (False, False)]
+
+
+def test_pam_s_messages_are_read_as_solaris_lays_them_out():
+    array = (pam.Message * 2)((4, b"hello"), (1, b"Password:"))
+    assert pam.styles(2, ctypes.pointer(ctypes.cast(array, ctypes.POINTER(pam.Message))), sun=True) == [4, 1]

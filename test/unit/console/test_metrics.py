@@ -1,0 +1,71 @@
+"""What Prometheus is told where a cluster tells little; the lab's test has a whole one."""
+import asyncio
+import json
+import re
+import time
+from pathlib import Path
+from types import SimpleNamespace
+
+from sundog.console.dashboard import dashboard
+from sundog.console.metrics import METRICS
+from sundog.console.settings import Token
+from sundog.daemon.operations import history
+from sundog.incident.outages import outages, summed
+from sundog.incident.story import SERVES, Fared, instant
+from unit.console.served import serve
+from unit.control.desk import coordinator
+from unit.coordinator import group
+
+
+def test_a_silent_cluster_and_a_missing_part_are_said_and_names_stay_text(tmp_path):
+    async def refuse(call, **words):
+        return {"ok": False, "error": "unknown op", "remedy": ""}
+
+    with coordinator(tmp_path) as shop:
+        shop.control._handlers.update(dict.fromkeys(("links", "quorum", "monitors", "outages"), refuse))
+        shop.becomes(groups={'a"b': group(state="offline", owner=None)})
+        with serve({"shop": [shop.path], "mute": [tmp_path / "none"]}, tmp_path,
+                   tokens=(Token("prometheus", "p" * 32, "metrics"),)) as console:
+            lines = console.stranger("p" * 32).get("/metrics").text.splitlines()
+    assert [line for line in lines if "mute" in line] == ['sundog_cluster_reachable{cluster="mute"} 0.0']
+    assert {r'sundog_group_online{cluster="shop",group="a\"b"} 0.0', 'sundog_node_up{cluster="shop",node="n2"} 1.0',
+            'sundog_scrape_success{cluster="shop",part="links"} 0.0'} <= set(lines)
+
+
+def test_only_an_unplanned_change_of_host_is_a_failover():
+    def incident(age_s, asked, *nodes):
+        return SimpleNamespace(asked=asked, groups=[Fared("web", SERVES, "n1", "", instant(1e9 - age_s), 2, "", "")],
+                               entries=[{"code": "GROUP-ONLINE", "group": "web", "node": one} for one in nodes])
+
+    sums = summed([incident(9e4, False, "n2", "n1"), incident(9, True, "n2"), incident(9, False, "n1")], 1e9)
+    assert sums == {"1d": {"web": {"failovers": 0, "planned_s": 2.0, "unplanned_s": 2.0}},
+                    "30d": {"web": {"failovers": 2, "planned_s": 2.0, "unplanned_s": 4.0}}}
+
+
+def test_a_host_that_was_down_takes_the_time_away_from_another(tmp_path):
+    def chronicle(name, *entries):
+        (tmp_path / name).mkdir()
+        (tmp_path / name / "chronicle").write_text("".join(json.dumps({
+            "time": instant(now + at), "code": code, "group": "web", "node": "n2", "was": "n1", "text": "web: silent",
+            "late": name == "n1"}) + "\n" for at, code in entries))
+
+    async def child(function, folder):
+        return outages(folder)
+
+    async def ask_all(request, nodes, within_s):
+        return {node: outages(str(tmp_path / node)) for node in nodes}
+
+    now = int(time.time())
+    chronicle("n1", (0, "GROUP-ONLINE"))
+    chronicle("n2", (-20, "TAKEOVER"), (-13, "GROUP-ONLINE"))
+    call = SimpleNamespace(daemon=SimpleNamespace(
+        journal=SimpleNamespace(path=str(tmp_path / "n1/journal")), children=SimpleNamespace(call=child),
+        peers=SimpleNamespace(up=lambda: ["n2"], ask_all=ask_all)))
+    assert [asyncio.run(history.outages(call, here))["outages"]["1d"]["web"] for here in (True, False)] == [
+        {"failovers": 1, "planned_s": 0, "unplanned_s": away_s} for away_s in (0, 7)]
+
+
+def test_dashboard_and_manual_name_the_metrics_that_there_are():
+    manual = (Path(__file__).parents[3] / "docs/reference/console.md").read_text(encoding="utf-8")
+    assert set(re.findall(r"sundog_(\w+)", json.dumps(dashboard()))) <= set(METRICS)
+    assert set(re.findall(r"sundog_(\w+)", manual)) == set(METRICS)

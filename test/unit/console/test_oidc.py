@@ -1,0 +1,100 @@
+"""Logging in by OpenID Connect, against a small provider on loopback that checks secret, code and PKCE."""
+import base64
+import hashlib
+import json
+import threading
+import time
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from urllib.parse import parse_qsl, urlsplit
+
+import pytest
+
+from sundog.console import tls
+from sundog.console.login.attempts import Attempts
+from sundog.console.main import listen
+from sundog.console.settings import Provider
+from unit.console.served import serve
+from unit.control.desk import coordinator, users
+
+
+def encoded(raw):
+    return base64.urlsafe_b64encode(raw).rstrip(b"=").decode()
+
+
+class Issuer(BaseHTTPRequestHandler):
+    def answer(self, told, status=200):
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(json.dumps(told).encode())
+
+    def do_GET(self):
+        url = self.server.url
+        self.answer({"sub": "17", "email": "ann@example.com", "email_verified": True} if self.path == "/userinfo" else
+                    {"issuer": url, **{f"{one}_endpoint": f"{url}/{one}"
+                                       for one in ("authorization", "token", "userinfo")}})
+
+    def do_POST(self):
+        form = dict(parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))
+        asked, claims = self.server.codes.pop(form["code"], ({}, {}))
+        good = base64.b64decode(self.headers["Authorization"][6:]) == b"sundog:s%3Acret" \
+            and encoded(hashlib.sha256(form["code_verifier"].encode()).digest()) == asked.get("code_challenge") \
+            and form["redirect_uri"] == asked["redirect_uri"]
+        self.answer(*([{"id_token": f"e30.{encoded(json.dumps(claims).encode())}.x", "access_token": "a"}] if good
+                      else [{"error": "invalid_grant"}, 400]))
+
+
+@pytest.fixture(scope="module")
+def console(tmp_path_factory):
+    folder, listener = tmp_path_factory.mktemp("oidc"), listen("127.0.0.1", 0)
+    with pytest.MonkeyPatch.context() as patch, HTTPServer(("127.0.0.1", 0), Issuer) as issuer:
+        users(patch)
+        issuer.socket = tls.self_signed(str(folder)).wrap_socket(issuer.socket, server_side=True)
+        issuer.url, issuer.codes = f"https://127.0.0.1:{issuer.server_port}", {}
+        provider = Provider(issuer.url, f"https://127.0.0.1:{listener.getsockname()[1]}", "sundog", "s:cret",
+                            tls.trusting(str(folder / tls.CERTIFICATE)), "email", {"Ann@example.com": "ann"})
+        threading.Thread(target=issuer.serve_forever, args=(0.02,), daemon=True).start()
+        try:
+            with coordinator(folder) as shop, \
+                    serve({"shop": [shop.path]}, folder, listener, provider=provider, logins=("oidc",)) as served:
+                served.issuer = issuer
+                yield served
+        finally:
+            issuer.shutdown()
+
+
+def at_the_provider(console, **changes):
+    """A browser that has logged in there, and the address to which it is sent back."""
+    browser, console.console.attempts = console.stranger(), Attempts()
+    location = browser.get(browser.get("/api/v1/session").json["oidc"]).headers["Location"]
+    asked = dict(parse_qsl(urlsplit(location).query))
+    claims = {"iss": console.issuer.url, "aud": "sundog", "sub": "17", "exp": time.time() + 600,
+              "nonce": asked["nonce"], "email": "ann@Example.com", "email_verified": True, **changes}
+    console.issuer.codes["c"] = asked, {key: value for key, value in claims.items() if value is not None}
+    return browser, f"{urlsplit(asked['redirect_uri']).path}?code=c&state={asked['state']}"
+
+
+@pytest.mark.parametrize("changes", [{}, {"email": None}], ids=["id token", "userinfo"])
+def test_a_known_address_gets_the_rights_of_its_account(console, changes):
+    browser, back = at_the_provider(console, **changes)
+    assert browser.get(back).headers["Location"] == "/"
+    session = browser.get("/api/v1/session").json
+    assert (session["user"], session["rights"]["shop"]["groups"]) == ("ann", ["web"])
+    assert "takes no passwords" in console.stranger().log_in().json["error"]
+
+
+@pytest.mark.parametrize(("changes", "said"), [
+    ({"iss": "other"}, "another issuer"), ({"aud": "other"}, "another client"),
+    ({"aud": ["sundog", "other"], "azp": "other"}, "another client"), ({"exp": 1}, "expired"),
+    ({"exp": None}, "incomplete"), ({"nonce": None}, "another login"), ({"email_verified": False}, "not verified"),
+    ({"email": "root"}, "root has no account"), ({"email": None, "sub": "18"}, "another user")])
+def test_a_wrong_token_opens_no_session(console, changes, said):
+    browser, back = at_the_provider(console, **changes)
+    assert said in browser.get(back).text and said in console.journal()[-1]["text"]
+    assert browser.get("/api/v1/session").status == 401
+
+
+def test_a_login_is_finished_only_by_the_browser_that_began_it(console):
+    (other, own), (third, _), (_, back) = (at_the_provider(console) for _ in range(3))
+    assert "not begun in this browser" in console.stranger().get(back).text
+    assert "not begun in this browser" in third.get(back).text
+    assert "invalid_grant" in other.get(own).text

@@ -1,0 +1,55 @@
+"""console.yaml: the manual's examples are taken, and mistakes are named at their place."""
+import re
+import shutil
+from pathlib import Path
+
+import pytest
+
+from sundog.config.problems import ConfigError
+from sundog.console import settings, tls
+
+MANUAL = (Path(__file__).parents[3] / "docs/reference/console.md").read_text(encoding="utf-8")
+
+
+@pytest.fixture(scope="module")
+def load(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("etc")
+    tls.self_signed(str(folder))
+    shutil.copy(folder / tls.CERTIFICATE, folder / "shop.pem")
+    (folder / "cluster.yaml").write_text("cluster: shop\n")
+    for name in ("oidc.secret", "prometheus.token", "deploy.token", "office.token", "short", "open"):
+        (folder / name).write_text(name * 4 + "\r\n")
+        (folder / name).chmod(0o644 if name == "open" else 0o600)
+
+    def load(text, cluster="cluster.yaml"):
+        (folder / "console.yaml").write_text(text.replace("/etc/sundog", str(folder)), encoding="utf-8")
+        return settings.load(str(folder / "console.yaml"), str(folder / cluster), str(folder / "control"))
+    return load
+
+
+def test_the_manual_s_examples_are_taken_as_windows_saves_them(load):
+    given = load("\ufeff" + "".join(re.findall(r"```yaml\n(.*?)```", MANUAL, re.DOTALL)).replace("\n", "\r\n"))
+    assert [type(one).__name__ for one in given.clusters["shop"]] == ["Local", "Remote", "Remote"]
+    assert (given.address, given.logins) == ("0.0.0.0", ("password", "oidc"))
+    assert given.tokens[1] == ("deploy", "deploy.token" * 4, "user", "ann")
+
+
+def test_a_file_of_comments_means_the_own_cluster_on_localhost(load):
+    given = load("# listen: 0.0.0.0:3123\n")
+    assert (given.address, given.port, list(given.clusters), given.certificate) == ("127.0.0.1", 3123, ["shop"], None)
+    assert load("tls: {certificate_file: /etc/sundog/shop.pem, key_file: /etc/sundog/key.pem}").certificate
+    with pytest.raises(ConfigError, match="this host is in no cluster"):
+        load("", "absent")
+
+
+@pytest.mark.parametrize(("text", "said"), [
+    ("lisen: 3123", "did you mean 'listen'"), ("sessions: {idle: 1s}", "from 1m to 30d"),
+    ("logins: [oidc]", "add 'oidc"),
+    ("tokens: {a: {file: /etc/sundog/short, access: metrics}}", "32 to 512"),
+    ("tokens: {a: {file: /etc/sundog/open, access: metrics}}", "chmod 600"),
+    ("tokens: {a: {file: /etc/sundog/deploy.token, access: console, user: ann}}", "go together"),
+    ("clusters: {a: {consoles: ['http://n1'], token_file: /etc/sundog/office.token}}", "https://HOST"),
+    ("tls: {certificate_file: /etc/sundog/shop.pem, key_file: /etc/sundog/short}", "not a certificate and its key")])
+def test_a_mistake_is_named_with_its_line(load, text, said):
+    with pytest.raises(ConfigError, match=f"console.yaml:2:.*{said}"):
+        load("\n" + text)
