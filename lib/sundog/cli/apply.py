@@ -1,42 +1,89 @@
 """`sundog apply`: make a configuration the cluster's; on a host where no coordinator runs, lay it down for it."""
+from typing import Optional, Tuple
+
 import click
 
-from sundog.cli.check import read
-from sundog.cli.control import START, NoDaemon
-from sundog.cli.session import EXITS, Session, json_option, pass_session
+from sundog.cli.parts import changes, stamp
+from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.config.install import DIRECTORY, install
-from sundog.config.problems import ConfigError
+from sundog.config.model import Cluster
+from sundog.control.client import START, NoDaemon, Refused
+from sundog.errors import ConfigProblem
+from sundog.link.key import load_key
+from sundog.solaris.log import harmless
 
 
 @click.command(epilog=EXITS)
 @click.argument("file", type=click.Path())
 @click.option("--into", default=DIRECTORY, show_default=True, metavar="DIRECTORY",
               help="Where to lay it down if no coordinator runs on this host.")
+@click.option("--base", type=click.IntRange(1), metavar="VERSION",
+              help="Refuse unless this version is in force. Default: the one that FILE was exported from.")
+@changes.confirming
+@changes.checking
 @json_option
 @pass_session
-def command(session: Session, file: str, into: str) -> None:
+def command(session: Session, file: str, into: str, base: Optional[int], yes: bool, check: bool) -> None:
     """Make FILE the configuration of the cluster.
 
-    The files that it names go with it. A file with an error is not applied, not even in part. Where no coordinator
-    runs on this host, the files are installed here only and take effect when it starts.
+    The files that it names go with it. Every host checks it first; a file with an error is not applied, not even in
+    part. The previous configuration is kept for 'sundog rollback'.
+
+    A running group whose resources change is restarted: at a terminal you are asked, a script needs --yes. An added
+    resource starts while its group runs. A node that FILE does not name leaves the cluster; at a terminal you are asked
+    first. Where no coordinator runs on this host, the files are installed here and take effect when it starts.
 
     \b
-    Example:
+    Examples:
       sundog apply cluster.yaml
+      sundog apply new/cluster.yaml --yes
     """
-    reading = read(file)
-    if reading.cluster is None:
-        session.facts["problems"] = [problem.plain() for problem in reading.problems]
-        raise ConfigError(reading.problems)
-    for problem in reading.problems:
-        click.echo(str(problem), err=True)
+    cluster, exported = changes.from_file(session, file)
     try:
-        text, version = session.control.apply(reading.cluster.source, dict(reading.cluster.files))
+        change = foretold(session, cluster, base or exported, check)
     except NoDaemon as error:
         if not error.absent:
             raise
-        path = install(reading.cluster.source, reading.cluster.files, into)
-        session.say(f"installed {path}; no coordinator runs here, so it takes effect when that starts: {START}",
-                    {"ok": True, "installed": path, "version": None})
+        path = install(cluster.source, cluster.files, into)
+        lacks = "" if cluster.single else without_key(cluster.key_file)
+        session.say(f"{lacks or f'installed {path}'}; no coordinator runs here, so {path if lacks else 'it'} takes "
+                    f"effect when that starts: {START}",
+                    {"ok": True, "installed": path, "version": None, "host": [lacks] if lacks else []})
         return
-    session.say(text or f"configuration {version} is in effect", {"ok": True, "text": text, "version": version})
+    stop = changes.agreed(session, change, file, yes)
+    answer = changes.carry_out(session, op="apply", **changes.texts(cluster), base_version=change["version"] or None,
+                               stop=stop)
+    if exported is not None:
+        try:
+            stamp.renew(file, answer["version"], cluster.name)
+        except OSError as error:
+            click.echo(harmless(f"sundog: warning: {file} still names version {exported}: {error.strerror}"), err=True)
+    changes.report(session, answer)
+
+
+def foretold(session: Session, cluster: Cluster, base: Optional[int], check: bool) -> changes.Plain:
+    """In an upgrade the coordinator may be older than this command: then its status must do."""
+    try:
+        return changes.foretold(session, **changes.texts(cluster), base_version=base, check=check)
+    except Refused as refused:
+        if not refused.what.startswith("unknown op"):
+            raise
+    status = session.control.status()
+    outdated = f"configuration {base} is no longer in force" if base not in (None, status["config_version"]) else None
+    return {"version": status["config_version"], "refusal": outdated, "interrupts": False, "hosts": {},
+            "nodes_removed": [name for name in status["nodes"] if name not in cluster.nodes]}
+
+
+def put_in_force(session: Session, cluster: Cluster) -> Tuple[str, int]:
+    """Without checks or questions: what there is to say, and its version. Raises SundogError."""
+    answer = changes.carry_out(session, op="apply", **changes.texts(cluster))
+    return str(answer.get("text", "")), int(answer.get("version", 0))
+
+
+def without_key(path: str) -> str:
+    """What is wrong with this host's key, without which no coordinator starts, and what to do; "": nothing."""
+    try:
+        load_key(path)
+    except ConfigProblem as error:
+        return f"this host lacks the cluster's key: {error.what}; copy it from a host that has it, or {error.remedy}"
+    return ""

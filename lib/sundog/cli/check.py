@@ -1,28 +1,59 @@
-"""`sundog check`: every mistake of a configuration, without a cluster."""
+"""`sundog check`: every mistake of a configuration, without a cluster, and what a host has other than assumed."""
+import os
+from typing import Any, Dict, List, NamedTuple, Optional
+
 import click
 
-from sundog.cli.here import advice, objections
-from sundog.cli.session import BAD, EXITS, Session, json_option, pass_session
-from sundog.config.fencing import protection
+from sundog.cli.here.groups import refused
+from sundog.cli.here.lacks import objections
+from sundog.cli.parts.session import BAD, EXITS, Session, json_option, pass_session
 from sundog.config.load import Reading, examine_file
 from sundog.config.model import Cluster, ZooKeeperHolder
 from sundog.config.problems import ERROR, RISK, WARNING
+from sundog.config.sections.fencing import protection
 from sundog.config.survival import survival, voters
+from sundog.errors import SundogError
+
+IN_FORCE = "/etc/sundog/cluster.yaml"
+
+
+class Host(NamedTuple):
+    """What was found on this host: what it lacks, what is worth a thought, and each thing that was looked at."""
+    lacks: List[str] = []
+    warnings: List[str] = []
+    assumptions: List[Dict[str, Any]] = []
+
+    @property
+    def lines(self) -> List[str]:
+        return [*(f"this host: {text}" for text in self.lacks),
+                *(f"this host: warning: {text}" for text in self.warnings)]
+
+    @property
+    def lacking(self) -> str:
+        return f"lacks {len(self.lacks)} thing{'s' if len(self.lacks) > 1 else ''}"
+
+    @property
+    def verdict(self) -> str:
+        can = self.lacking if self.lacks else "can be a node"
+        return f"this host {can}: {len(self.assumptions)} things were looked at"
 
 
 @click.command(epilog=EXITS)
-@click.argument("file", type=click.Path(), default="/etc/sundog/cluster.yaml")
-@click.option("--here", is_flag=True, help="Look at this host as well: its key, name, links, all devices.")
+@click.argument("file", type=click.Path(), required=False)
+@click.option("--here", is_flag=True, help="Look at this host as well: its system, key, name, links, devices.")
 @click.option("--explain", is_flag=True, help="Say also what is assumed, so that a group has no two owners.")
 @json_option
 @pass_session
-def command(session: Session, file: str, here: bool, explain: bool) -> int:
+def command(session: Session, file: Optional[str], here: bool, explain: bool) -> int:
     """Check the configuration in FILE, or in /etc/sundog/cluster.yaml.
 
     The files that it names are read from beside it; nothing is applied and no cluster is needed.
 
     Each mistake is FILE:LINE:COLUMN: error, warning or risk. An error makes the exit status 2, and so does, with
     --here, what this host lacks. Then comes what switches each node off, and what the votes protect from and what not.
+
+    --here changes nothing on this host. It says where the host is not as Sundog was made for, and what to do; without
+    any configuration it looks at the host alone.
 
     \b
     Examples:
@@ -31,22 +62,50 @@ def command(session: Session, file: str, here: bool, explain: bool) -> int:
       sundog check cluster.yaml --explain
       sundog check cluster.yaml --json | jq -r '.problems[].text, .votes.does_not_protect_from[]'
     """
+    if here and file is None and not os.path.exists(IN_FORCE):
+        return say_host(session, looked_at(None))
+    file = file or IN_FORCE
     reading = read(file)
-    wrong = objections(reading.cluster) if here and reading.cluster else []
-    advised = advice() if here else []
-    fencing = protection(reading.cluster) if reading.cluster else []
-    votes = survival(reading.cluster) if reading.cluster else None
+    host = looked_at(reading.cluster) if here else Host()
+    voting = reading.cluster if reading.cluster and not reading.cluster.single else None
+    fencing = protection(voting) if voting else []
+    votes = survival(voting) if voting else None
     lines = [*map(str, reading.problems), *fencing, *(votes.lines() if votes else ()),
-             *(votes.assumptions() if votes and explain else ()), *(f"this host: {text}" for text in wrong),
-             *(f"this host: warning: {text}" for text in advised),
-             summary(file, reading)]
-    if wrong:
-        lines.append(f"the file is good; this host lacks {len(wrong)} thing{'s' if len(wrong) > 1 else ''}")
-    ok = reading.cluster is not None and not wrong
+             *(votes.assumptions() if votes and explain else ()), *host.lines, summary(file, reading)]
+    if here:
+        lines.append(f"the file is good; this host {host.lacking}" if reading.cluster and host.lacks else host.verdict)
+    ok = reading.cluster is not None and not host.lacks
     session.say("\n".join(lines), {
         "ok": ok, "problems": [problem.plain() for problem in reading.problems], "fencing": fencing,
-        "host": wrong, "host_warnings": advised, "votes": votes.plain() if votes else None})
+        "host": host.lacks, "host_warnings": host.warnings, "assumptions": host.assumptions,
+        "votes": votes.plain() if votes else None})
     return 0 if ok else BAD
+
+
+def looked_at(cluster: Optional[Cluster]) -> Host:
+    """This host, as a node of `cluster`; as one that may run anything where there is none yet."""
+    from sundog.cli.here import table
+    from sundog.resource import names
+    from sundog.solaris.host import Host as ThisHost
+    types = names() if cluster is None else {one.type for group in cluster.groups.values() for one in group.resources}
+    found = table.looked_at(ThisHost(), types)
+    lacks = [str(one) for one in found if one.lacks]
+    warnings = [str(one) for one in found if one.state != table.AS_ASSUMED and not one.lacks]
+    if cluster and len(found) > 1:      # on another system nothing but that is looked at
+        try:
+            name = cluster.name if cluster.single else os.uname().nodename.split(".")[0]
+            warnings += refused(cluster, name, ThisHost())
+        except SundogError as error:
+            warnings.append(str(error))
+    return Host((objections(cluster) if cluster else []) + lacks, warnings, [one.plain() for one in found])
+
+
+def say_host(session: Session, host: Host) -> int:
+    """The answer where there is no configuration."""
+    session.say("\n".join([*host.lines, f"{host.verdict}; there is no {IN_FORCE} yet"]), {
+        "ok": not host.lacks, "problems": [], "fencing": [], "host": host.lacks, "host_warnings": host.warnings,
+        "assumptions": host.assumptions, "votes": None})
+    return BAD if host.lacks else 0
 
 
 def read(file: str) -> Reading:
@@ -62,6 +121,8 @@ def summary(file: str, reading: Reading) -> str:
         return f"{file}: {said}; it cannot be used"
     cluster = reading.cluster
     size = f"{len(cluster.nodes)} nodes, {len(cluster.links)} links, {len(cluster.groups)} groups; {votes(cluster)}"
+    if cluster.single:
+        size = f"a single host, {len(cluster.groups)} groups, {len(cluster.monitors)} monitors of its own"
     return f"{file}: cluster {cluster.name} is good: {size}" + (f"; {said}" if said else "")
 
 

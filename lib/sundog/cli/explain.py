@@ -1,12 +1,12 @@
 """`sundog explain`: why a group is where it is, and what speaks against every other node."""
 import click
 
-from sundog.cli import show
-from sundog.cli.session import EXITS, Session, json_option, pass_session
+from sundog.cli.parts import names, show
+from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 
 
 @click.command(epilog=EXITS)
-@click.argument("group")
+@click.argument("group", shell_complete=names.groups)
 @json_option
 @pass_session
 def command(session: Session, group: str) -> None:
@@ -19,8 +19,11 @@ def command(session: Session, group: str) -> None:
     """
     explained = session.control.explain(group)
     owner = f" on {explained['owner']}" if explained.get("owner") and explained["state"] != "offline" else ""
-    why = f": {explained['why']}" if explained["why"] else ""
+    why = f": {show.reason(explained)}" if explained["why"] else ""
     first = f"{explained['group']} is {explained['state']}{owner}{why}"
+    busy = explained.get("doing") or explained.get("waits_for_groups")
+    moving = show.under_way(explained["group"], explained) if busy else ""
+    first += "".join(f"\n{line}" for line in (moving, explained.get("waits")) if line)
     rows = [(candidate["node"], candidate["verdict"]) for candidate in explained["candidates"]]
     if explained["seen_by"] is None:
         first += "\nNo leader is known; this is what this node has of the ledger:"

@@ -3,8 +3,8 @@ from typing import Any, List, Mapping, Optional, Tuple
 
 import click
 
-from sundog.cli import show
-from sundog.cli.session import EXITS, Failed, Session, json_option, pass_session
+from sundog.cli.parts import names, show
+from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 
 HEAD = ("NODE", "LEVEL", "DEVICE", "POWER", "TESTED", "TROUBLE")
 
@@ -33,7 +33,7 @@ def command() -> None:
 
 
 @command.command("off", epilog=EXITS)
-@click.argument("node")
+@click.argument("node", shell_complete=names.nodes)
 @click.option("--yes", is_flag=True, help="Do not ask: everything that runs on NODE is killed.")
 @click.option("--force", is_flag=True, help="Even if no majority of votes is left without NODE.")
 @json_option
@@ -55,7 +55,7 @@ def off(session: Session, node: str, yes: bool, force: bool) -> None:
 
 
 @command.command(epilog=EXITS)
-@click.argument("node")
+@click.argument("node", shell_complete=names.nodes)
 @click.option("--yes", is_flag=True, help="Do not ask: NODE is off, and I have seen it.")
 @json_option
 @pass_session

@@ -1,23 +1,22 @@
-"""`sundog group`: bring a group online, take it offline, move it, forget its failures."""
+"""`sundog group`: bring a group online, take it offline, move it, leave it alone; forget what it failed or was."""
 import time
-from typing import Any, Callable, Mapping, Optional
+from contextlib import contextmanager
+from typing import Any, Callable, Dict, Iterator, Mapping, Optional, Sequence
 
 import click
 
-from sundog.cli.control import Lines
-from sundog.cli.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.cli.wait import Aim, End, Entry, hopeless, judge
-from sundog.config.fields import BadValue, Duration
+from sundog.cli.parts import maintenance, names
+from sundog.cli.parts.durations import seconds
+from sundog.cli.parts.patterns import is_pattern, matching
+from sundog.cli.parts.previews import show_previews
+from sundog.cli.parts.progress import Progress
+from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
+from sundog.cli.parts.show import under_way
+from sundog.cli.parts.wait import Aim, End, Entry, hopeless, judge, unmoved
+from sundog.control.client import Lines, Refused
 
 QUIET_S = 1.0                           # how long nothing must happen before it is asked whether there is hope
-
-
-def seconds(context: click.Context, option: click.Parameter, value: str) -> float:
-    """A duration with its unit, as in the configuration."""
-    try:
-        return Duration.parse(value).seconds
-    except BadValue as error:
-        raise click.BadParameter(str(error), context, option) from error
+KNOWN_AFTER_S = 3.0                     # an accepted request is to be seen on every node that hears the leader
 
 
 @click.group(epilog=EXITS)
@@ -43,50 +42,77 @@ def waiting(handler: Callable[..., Any]) -> Callable[..., Any]:
     return json_option(pass_session(handler))
 
 
+def several(handler: Callable[..., Any]) -> Callable[..., Any]:
+    """Groups by name or pattern, and the option that only says what would happen to them."""
+    handler = click.option("-n", "--dry-run", is_flag=True, help="Only say what would stop and start, how long that "
+                           "has taken before, and what could hold it up.")(handler)
+    return click.argument("groups", nargs=-1, required=True, metavar="GROUP...", shell_complete=names.groups)(handler)
+
+
+def anyway(handler: Callable[..., Any]) -> Callable[..., Any]:
+    """The option of everything that stops a group for an operator."""
+    return click.option("--anyway", is_flag=True, help="Stop it though somebody uses what is to be stopped. If it does "
+                        "not stop then, its host may be reset.")(handler)
+
+
 @command.command(epilog=EXITS)
-@click.argument("group")
-@click.option("--node", default="", metavar="NODE", help="Bring it up there, rather than where the cluster places it.")
+@several
+@click.option("--node", default="", metavar="NODE", shell_complete=names.nodes,
+              help="Bring it up there, rather than where the cluster places it.")
 @waiting
-def online(session: Session, group: str, node: str, wait: bool, timeout: float) -> None:
-    """Bring GROUP online.
+def online(session: Session, groups: Sequence[str], dry_run: bool, node: str, wait: bool, timeout: float) -> None:
+    """Bring each GROUP online. GROUP is a name or a shell pattern.
 
     \b
-    Example:
+    Examples:
       sundog group online web --node n2
+      sundog group online db 'web*'
     """
-    carry_out(session, "online", group, node, timeout if wait else None)
+    operate(session, "online", groups, dry_run, node, timeout if wait else None)
 
 
 @command.command(epilog=EXITS)
-@click.argument("group")
+@several
+@anyway
 @waiting
-def offline(session: Session, group: str, wait: bool, timeout: float) -> None:
-    """Take GROUP offline in the whole cluster. It stays so until it is asked for again.
+def offline(session: Session, groups: Sequence[str], dry_run: bool, wait: bool, timeout: float, anyway: bool) -> None:
+    """Take each GROUP offline in the whole cluster. It stays so until it is asked for again.
+
+    If somebody uses it, a shell in its pool for instance, it stays online, and the command says who.
 
     \b
-    Example:
+    Examples:
       sundog group offline web --timeout 10m
+      sundog group offline web --anyway
+      sundog group offline 'test-*' reports
     """
-    carry_out(session, "offline", group, "", timeout if wait else None)
+    operate(session, "offline", groups, dry_run, "", timeout if wait else None, anyway)
 
 
 @command.command(epilog=EXITS)
-@click.argument("group")
-@click.option("--node", default="", metavar="NODE", help="Where to; the next best node if it is not given.")
+@several
+@click.option("--node", default="", metavar="NODE", shell_complete=names.nodes,
+              help="Where to; the next best node if it is not given.")
+@anyway
 @waiting
-def move(session: Session, group: str, node: str, wait: bool, timeout: float) -> None:
-    """Move GROUP in an orderly way: stop it, see it stopped, start it on another node.
+def move(session: Session, groups: Sequence[str], dry_run: bool, node: str, wait: bool, timeout: float,
+         anyway: bool) -> None:
+    """Move each GROUP in an orderly way: stop it, see it stopped, start it on another node.
+
+    If somebody uses it, a shell in its pool for instance, it stays where it is, and the command says who.
 
     \b
-    Example:
+    Examples:
       sundog group move web --node n2
+      sundog group move web --node n2 --anyway
+      sundog group move db 'web*' --dry-run
     """
-    carry_out(session, "move", group, node, timeout if wait else None)
+    operate(session, "move", groups, dry_run, node, timeout if wait else None, anyway)
 
 
 @command.command(epilog=EXITS)
-@click.argument("group")
-@click.option("--node", default="", metavar="NODE", help="Forget only what failed there.")
+@click.argument("group", shell_complete=names.groups)
+@click.option("--node", default="", metavar="NODE", shell_complete=names.nodes, help="Forget only what failed there.")
 @json_option
 @pass_session
 def clear(session: Session, group: str, node: str) -> None:
@@ -100,42 +126,202 @@ def clear(session: Session, group: str, node: str) -> None:
     session.say(text or f"{group}: failures forgotten", {"ok": True, "group": group, "text": text})
 
 
-def carry_out(session: Session, request: str, group: str, node: str, timeout: Optional[float]) -> None:
+@command.command(epilog=EXITS)
+@click.argument("group", shell_complete=names.groups)
+@json_option
+@pass_session
+def accept(session: Session, group: str) -> None:
+    """Accept what GROUP finds under the names of its pools at its next start, though it is not what it had before.
+
+    A pool is known by its GUID from its first start on, and another one of that name is refused. After a pool was
+    replaced on purpose, say so with this.
+
+    \b
+    Example:
+      sundog group accept web
+    """
+    text = session.control.request("accept", group, "")
+    session.say(text or f"{group}: what it was known by is forgotten", {"ok": True, "group": group, "text": text})
+
+
+@command.command(epilog=EXITS)
+@click.argument("group", shell_complete=names.groups)
+@waiting
+def restart(session: Session, group: str, wait: bool, timeout: float) -> None:
+    """Take GROUP offline, and bring it online again, on the same node if that can be. The stop is always waited for.
+
+    \b
+    Example:
+      sundog group restart web
+    """
+    session.facts["group"] = group
+    with session.control.open(op="watch") as lines:
+        before = session.control.status()["groups"].get(group)
+        if before is None or before["state"] != "online":
+            raise Failed(f"{group} is {before['state']}" if before else f"there is no group {group}",
+                         "see 'sundog status'")
+        ask(session, "offline", group, "", False)
+        try:
+            end = wait_for(session, Aim("offline", group, "", before), lines, time.monotonic() + timeout)
+        except (KeyboardInterrupt, TimedOut) as cause:
+            raise (TimedOut if isinstance(cause, TimedOut) else Failed)(
+                f"{group} is still stopping, and will stay offline", f"sundog group online {group}") from None
+    if not end.ok:
+        raise Failed(end.text, end.remedy)
+    try:
+        carry_out(session, "online", group, before["owner"], timeout if wait else None)
+    except Refused:
+        carry_out(session, "online", group, "", timeout if wait else None)
+
+
+@command.command(epilog=EXITS)
+@click.argument("group")
+@maintenance.suspending
+def suspend(session: Session, group: str, reason: str, for_s: int, fail_over: bool) -> None:
+    """Leave GROUP as it is for a while: it runs on, and nothing moves, restarts or starts it.
+
+    If its host dies meanwhile it stays down until 'sundog group resume'; --fail-over has it start elsewhere.
+
+    \b
+    Example:
+      sundog group suspend web --for 2h --reason "database upgrade"
+    """
+    maintenance.ask(session, "suspend", group=group, reason=reason, for_s=for_s,
+                    fail_over=fail_over)
+
+
+@command.command(epilog=EXITS)
+@click.argument("group")
+@json_option
+@pass_session
+def resume(session: Session, group: str) -> None:
+    """End 'sundog group suspend' now. A suspension of the whole cluster ends with 'sundog resume'.
+
+    \b
+    Example:
+      sundog group resume web
+    """
+    maintenance.ask(session, "resume", group=group)
+
+
+def ask(session: Session, request: str, group: str, node: str, anyway: bool) -> str:
+    """Put it to the leader. One of an earlier version stops everything anyway, and knows no other word for it."""
+    try:
+        return session.control.request(f"{request}-anyway" if anyway else request, group, node)
+    except Refused as refused:
+        if not anyway or "is no request" not in refused.what:
+            raise
+    return session.control.request(request, group, node)
+
+
+def operate(session: Session, request: str, words: Sequence[str], dry_run: bool, node: str, timeout: Optional[float],
+            anyway: bool = False) -> None:
+    """Nothing is asked for unless every word names a group. A pattern moves only the groups that run."""
+    if len(words) == 1 and not is_pattern(words[0]) and not dry_run:
+        carry_out(session, request, words[0], node, timeout, anyway)
+        return
+    before = session.control.status()["groups"]
+    aims = [Aim(request, name, node, before[name]) for name in matching(words, before)
+            if request != "move" or name in words or before[name]["state"] != "offline"]
+    if not aims:
+        raise Failed(f"no group that matches {' '.join(words)} is running", "see 'sundog status'")
+    if dry_run:
+        show_previews(session, aims)
+    else:
+        with goes_on(f"what has been asked for ({request})"):
+            carry_out_all(session, aims, timeout, anyway)
+
+
+def carry_out_all(session: Session, aims: Sequence[Aim], timeout: Optional[float], anyway: bool) -> None:
+    """Side by side; one that fails stops no other. Raises Failed, or TimedOut where that is all that went wrong."""
+    deadline, late = time.monotonic() + (timeout or 0.0), []
+    ends: Dict[str, End] = {aim.group: begun(session, aim, anyway) for aim in aims}
+    # A node is refused to a group until those that it runs after have been asked for.
+    ends.update({aim.group: begun(session, aim, anyway) for aim in reversed(aims)
+                 if aim.request == "online" and aim.node and not ends[aim.group].ok})
+    for aim in (aim for aim in aims if timeout is not None and ends[aim.group].ok):
+        try:
+            with session.control.open(op="watch") as lines:
+                ends[aim.group] = wait_for(session, aim, lines, deadline)
+        except TimedOut as error:
+            ends[aim.group] = End(False, error.what)
+            late.append(aim.group)
+    failed = [name for name, end in ends.items() if not end.ok]
+    session.facts["groups"] = [{"group": name, **vars(end)} for name, end in ends.items()]
+    if not (failed and session.json):
+        session.say("\n".join("; ".join(filter(None, (end.text, end.remedy))) for end in ends.values()),
+                    {"ok": True, **session.facts})
+    if failed:
+        raise (TimedOut if failed == late else Failed)(
+            f"{aims[0].request} is not done for {len(failed)} of {len(aims)} groups: {', '.join(failed)}")
+
+
+def begun(session: Session, aim: Aim, anyway: bool) -> End:
+    if aim.request == "move" and not aim.node:
+        # A group that went along with an earlier one must not move a second time.
+        now = group_of(session.control.status(), aim)
+        if now is not None and now["owner"] != aim.before["owner"]:
+            return End(True, f"{aim.group} has gone to {now['owner']}")
+    try:
+        return End(True, ask(session, aim.request, aim.group, aim.node, anyway))
+    except Refused as refused:
+        return End(False, refused.what, refused.remedy)
+
+
+def carry_out(session: Session, request: str, group: str, node: str, timeout: Optional[float],
+              anyway: bool = False) -> None:
     """Ask for it, and wait for its end if there is a `timeout` (seconds). Raises Failed or TimedOut."""
     begin = time.monotonic()
     session.facts["group"] = group
     if timeout is None:
-        text = session.control.request(request, group, node)
+        text = ask(session, request, group, node, anyway)
         session.say(text or f"{group}: {request} accepted", {"ok": True, "group": group, "text": text})
         return
     with session.control.open(op="watch") as lines:
         before = session.control.status()["groups"].get(group)
         if before is None:
             raise Failed(f"there is no group {group}", "see 'sundog status'")
-        session.control.request(request, group, node)
-        end = wait_for(session, Aim(request, group, node, before), lines, begin + timeout)
+        ask(session, request, group, node, anyway)
+        with goes_on(f"{group}: {request}"):
+            end = wait_for(session, Aim(request, group, node, before), lines, begin + timeout)
     took = time.monotonic() - begin
     if not end.ok:
-        raise Failed(end.text, f"see 'sundog explain {group}' and 'sundog log'")
+        raise Failed(end.text, end.remedy or f"see 'sundog explain {group}' and 'sundog log'")
     now = session.control.status()["groups"].get(group, {})
     session.say(f"{end.text}, after {took:.1f} s", {
         "ok": True, "group": group, "state": now.get("state"), "owner": now.get("owner"), "elapsed_s": round(took, 3)})
 
 
+@contextmanager
+def goes_on(what: str) -> Iterator[None]:
+    """Who ends the waiting with control-C has not ended what was asked for, and is told so. Raises Failed."""
+    try:
+        yield
+    except KeyboardInterrupt:
+        raise Failed(f"{what} goes on without this command", "follow it by 'sundog status --watch'") from None
+
+
 def wait_for(session: Session, aim: Aim, lines: Lines, deadline: float) -> End:
     """Follow the status until the request has ended. Raises TimedOut at `deadline` (time.monotonic)."""
+    with Progress() as progress:
+        return follow(session, aim, lines, deadline, progress)
+
+
+def follow(session: Session, aim: Aim, lines: Lines, deadline: float, progress: Progress) -> End:
     now = group_of(session.control.status(), aim)
-    doubt_at = time.monotonic() + QUIET_S
+    doubt_at, known_at = time.monotonic() + QUIET_S, time.monotonic() + KNOWN_AFTER_S
     while True:
         end = judge(aim, now)
         if end is not None:
             return end
+        progress.step(present(aim, now))
         if time.monotonic() >= deadline:
             raise TimedOut(f"{aim.group} is {now['state'] if now else 'unknown'} after the time allowed; it goes on",
                            f"see 'sundog explain {aim.group}', 'sundog status --watch'")
         if time.monotonic() >= doubt_at:
             # Nothing happened to the group for a while: is there hope? And did an answer cross with the request?
-            end = hopeless(session.control.explain(aim.group)) if waits_for_a_node(aim, now) else None
+            end = hopeless(session.control.explain(aim.group)) if waits_for_a_node(aim, now) \
+                else unmoved(aim, now) if time.monotonic() >= known_at else None
             if end is not None:
                 return end
             told, doubt_at = group_of(session.control.status(), aim), time.monotonic() + QUIET_S
@@ -144,6 +330,13 @@ def wait_for(session: Session, aim: Aim, lines: Lines, deadline: float) -> End:
             told = group_of(answer["status"], aim) if answer and "status" in answer else now
         if told != now:
             now, doubt_at = told, time.monotonic() + QUIET_S
+
+
+def present(aim: Aim, now: Optional[Entry]) -> str:
+    """The present step."""
+    if now is None:
+        return aim.group
+    return under_way(aim.group, now) or f"{aim.group} is {now['state']}: {now['why']}"
 
 
 def group_of(status: Mapping[str, Any], aim: Aim) -> Optional[Entry]:

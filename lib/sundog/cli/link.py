@@ -3,8 +3,8 @@ from typing import Any, Dict
 
 import click
 
-from sundog.cli import show
-from sundog.cli.session import EXITS, Session, json_option, pass_session
+from sundog.cli.parts import show
+from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 
 HEAD = ("TO", "FROM", "LINK", "STATE", "FOR")
 

@@ -1,27 +1,84 @@
-"""`sundog log`: what this host's coordinator decided and saw, from its journal."""
+"""`sundog log`: what coordinators decided and saw, from their journals; and a line of the operator's own."""
+from datetime import datetime
+from typing import Optional, Sequence
+
 import click
 
-from sundog.cli import show
-from sundog.cli.session import EXITS, Session, json_option, pass_session, until_interrupted
+from sundog.cli.parts import journals, names, show
+from sundog.cli.parts.session import EXITS, Session, json_option, pass_session, until_interrupted
+from sundog.config.fields import BadValue
+from sundog.incident import entries
+from sundog.incident.entries import SEVERITIES, Choice
+from sundog.language import local as local_words
+
+
+def time_option(context: click.Context, option: click.Parameter, value: str) -> str:
+    try:
+        return entries.instant(value, datetime.now().astimezone()) if value else ""
+    except BadValue as error:
+        raise click.BadParameter(str(error), context, option) from error
 
 
 @click.command(epilog=EXITS)
-@click.option("-n", "--lines", type=click.IntRange(0, 1000), default=20, show_default=True,
+@click.option("-n", "--lines", type=click.IntRange(0, 100000), default=20, show_default=True,
               help="How many of the last entries.")
 @click.option("-f", "--follow", is_flag=True, help="Go on with new entries, until control-C.")
+@click.option("--advice", is_flag=True, help="Add what to do about a line, where anything is to be done.")
+@click.option("--group", "groups", multiple=True, metavar="GROUP", shell_complete=names.groups,
+              help="Only what is about it.")
+@click.option("--node", "nodes", multiple=True, metavar="NODE", shell_complete=names.nodes,
+              help="Only what is about it.")
+@click.option("--code", "codes", multiple=True, metavar="CODE", help="Only lines with it, as TAKEOVER.")
+@click.option("--severity", type=click.Choice(SEVERITIES, case_sensitive=False), help="Only that, and what is worse.")
+@click.option("--since", default="", metavar="TIME", callback=time_option, help=f"From then on: {entries.TIMES}.")
+@click.option("--until", default="", metavar="TIME", callback=time_option, help="Up to then.")
+@click.option("--file", "files", multiple=True, metavar="FILE",
+              help="Read this journal. Those of several hosts are merged by time.")
+@click.option("--host", "hosts", multiple=True, metavar="NODE", shell_complete=names.nodes,
+              help="Only what it has written.")
+@click.option("--grep", default="", metavar="TEXT", help="Only lines with this text, in any case.")
+@click.option("--local", is_flag=True, help="Only the journal of this host; no other is asked.")
+@click.option("--say", default=None, metavar="TEXT", help="The same as the argument TEXT.")
+@click.argument("text", required=False)
 @json_option
 @pass_session
-def command(session: Session, lines: int, follow: bool) -> None:
-    """Show the journal of this host's coordinator.
+def command(session: Session, lines: int, follow: bool, advice: bool, groups: Sequence[str], nodes: Sequence[str],
+            codes: Sequence[str], severity: str, since: str, until: str, files: Sequence[str], hosts: Sequence[str],
+            grep: str, local: bool, say: Optional[str], text: Optional[str]) -> None:
+    """Show the journals of all hosts, merged by time, or write TEXT into the journal.
 
-    Each line is time, severity, event id, group and node, text.
+    Each line is time (UTC), severity, code, [the host that wrote it], group and node, text. It can be read while this
+    host's coordinator is down. --group, --node, --host and --code may be given several times.
 
     \b
     Examples:
       sundog log -n 100
-      sundog log -f
-      sundog log -n 1000 --json | jq -r 'select(.code == "TAKEOVER") | .text'
+      sundog log --group web --severity warning --since 2h
+      sundog log -f --advice
+      sundog log "backup begins" --group web
+      sundog log -n 1000 --json | jq -r 'select(.code == "GROUP-BACK") | .text'
     """
+    if say is not None or text is not None:
+        if len(groups) > 1 or any((nodes, codes, since, until, files, follow, hosts, grep, say and text)):
+            raise click.UsageError("one text is written, with --severity and one --group; --grep searches for a text")
+        written = session.control.note(say or text or "", (severity or SEVERITIES[0]).lower(), "".join(groups))
+        session.say(written, {"ok": True, "text": written})
+        return
+    if files and follow:
+        raise click.UsageError("--follow follows the coordinators, and --file reads a file")
+    if local and hosts:
+        raise click.UsageError("give --local or --host, not both")
+    choice = Choice(tuple(groups), tuple(nodes), tuple(code.upper() for code in codes), (severity or "").lower(),
+                    since, until, grep, tuple(hosts))
+    source = journals.of_this_host if local else journals.of_cluster
+    found = choice.last(entries.merged(map(entries.read, files)), lines) if files \
+        else source(session, lines, follow, choice)
+    told = 0
     with until_interrupted():
-        for entry in session.control.log(lines, follow):
-            session.say(show.entry(entry), entry)
+        for entry in map(entries.advised, found) if advice else found:
+            told += 1
+            remedy = entry["remedy"] if advice else ""
+            to_do = f"\n  {local_words('to do')}: {local_words(remedy)}" if remedy else ""
+            session.say(show.entry(entry) + to_do, entry)
+        if not told and choice and not session.json:
+            click.echo("sundog: no line of the journal fits", err=True)

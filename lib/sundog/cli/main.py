@@ -2,19 +2,25 @@
 
 A subcommand's module is imported only when it is called: the command starts fast.
 """
+import os
 import sys
+from contextlib import closing
 from importlib import import_module
 from typing import Any, List, Mapping, Optional, Sequence
 
 import click
 
-from sundog.cli.control import CONTROL, NoDaemon
-from sundog.cli.session import BAD, EXITS, FAILED, NO_DAEMON, Failed, Session, as_json
+from sundog.cli.parts.session import BAD, EXITS, FAILED, NO_DAEMON, Failed, Session, as_json
+from sundog.control.client import CONTROL, NoDaemon
 from sundog.errors import ConfigProblem, SundogError
+from sundog.language import local
+from sundog.solaris.log import harmless
 from sundog.solaris.output import printing
 
-SUBCOMMANDS: Mapping[str, str] = {name: f"sundog.cli.{name}" for name in (
-    "status", "group", "node", "link", "quorum", "fence", "explain", "log", "check", "apply")}
+#: Each other file of this folder is a subcommand, and has a `command`.
+SUBCOMMANDS: Mapping[str, str] = {
+    file[:-3].replace("_", "-"): f"sundog.cli.{file[:-3]}" for file in sorted(os.listdir(os.path.dirname(__file__)))
+    if file.endswith(".py") and file[0].isalpha() and file != "main.py"}
 
 
 class Lazy(click.Group):
@@ -75,7 +81,8 @@ def run(args: Optional[Sequence[str]] = None) -> int:
     words = sys.argv[1:] if args is None else list(args)
     session = Session(json="--json" in words)           # where the words cannot be read it is not told otherwise
     try:
-        status: Any = sundog.main(args=words, prog_name="sundog", obj=session, standalone_mode=False)
+        with closing(session):
+            status: Any = sundog.main(args=words, prog_name="sundog", obj=session, standalone_mode=False)
     except click.ClickException as error:
         if session.json:
             click.echo(as_json({"ok": False, "error": error.format_message(), "remedy": help_on(error)}))
@@ -83,13 +90,13 @@ def run(args: Optional[Sequence[str]] = None) -> int:
             error.show()
         return error.exit_code
     except (click.Abort, KeyboardInterrupt):
-        click.echo("sundog: interrupted", err=True)
+        click.echo(f"sundog: {local('interrupted')}", err=True)
         return FAILED
     except SundogError as error:
         if session.json:
             click.echo(as_json({"ok": False, "error": error.what, "remedy": error.remedy, **session.facts}))
         else:
-            click.echo(f"sundog: {error}", err=True)
+            click.echo(harmless(f"sundog: {local(str(error))}"), err=True)
         return exit_status(error)
     return status if isinstance(status, int) else 0
 

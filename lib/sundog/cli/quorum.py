@@ -6,13 +6,13 @@ from typing import Any, Callable, Dict, List, Optional, Tuple
 
 import click
 
-from sundog.cli import show
-from sundog.cli.session import EXITS, Session, TimedOut, json_option, pass_session
+from sundog.cli.parts import show
+from sundog.cli.parts.session import EXITS, Session, TimedOut, json_option, pass_session
 from sundog.config.edit import CannotEdit, with_holder, without_holder
-from sundog.config.install import DIRECTORY
+from sundog.config.install import DIRECTORY, named
 from sundog.config.load import Reading, examine, text_of
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder
-from sundog.config.problems import ConfigError
+from sundog.config.problems import WARNING, ConfigError
 
 _LOOK_S = 0.2
 _WITHIN_S = 30.0
@@ -70,11 +70,12 @@ def overview(answer: Dict[str, Any]) -> str:
 
 @command.command(epilog=EXITS)
 @click.argument("name")
-@click.option("--disk", "device", metavar="DEVICE", help="A raw partition that all nodes share.")
+@click.option("--disk", "disks", metavar="[NODE=]DEVICE", multiple=True,
+              help="A raw partition that all nodes share; once for each node where they have other paths to it.")
 @click.option("--witness", metavar="ADDRESS[:PORT]", help="A host where sundogd --witness runs; IPv6 in brackets.")
 @json_option
 @pass_session
-def add(session: Session, name: str, device: Optional[str], witness: Optional[str]) -> None:
+def add(session: Session, name: str, disks: Tuple[str, ...], witness: Optional[str]) -> None:
     """Let a shared partition, or a witness, vote under NAME.
 
     Writes it into quorum.holders of the configuration in force, keeping every comment, applies that, and waits until
@@ -83,12 +84,23 @@ def add(session: Session, name: str, device: Optional[str], witness: Optional[st
     \b
     Examples:
       sundog quorum add disk1 --disk /dev/rdsk/c0t5d0s6
+      sundog quorum add disk1 --disk n1=/dev/rdsk/c1t5d0s6 --disk n2=/dev/rdsk/c3t5d0s6
       sundog quorum add w1 --witness 10.9.0.9
     """
-    if (device is None) == (witness is None):
+    if bool(disks) == (witness is not None):
         raise click.UsageError("name what is to vote: --disk DEVICE or --witness ADDRESS")
-    spec = f"{{type: disk, device: {device}}}" if witness is None else witness_spec(witness)
+    spec = disk_spec(disks) if witness is None else witness_spec(witness)
     change(session, lambda text: with_holder(text, name, spec), (name,), ())
+
+
+def disk_spec(disks: Tuple[str, ...]) -> str:
+    """A DEVICE, or a NODE=DEVICE for each node, as the value of a holder."""
+    if len(disks) == 1 and disks[0].startswith("/"):
+        return f"{{type: disk, device: {disks[0]}}}"
+    pairs = [one.partition("=") for one in disks]
+    if any(not node or node.startswith("/") or not device for node, _, device in pairs):
+        raise click.UsageError("--disk DEVICE for all nodes, or --disk NODE=DEVICE for each of them")
+    return f"{{type: disk, devices: {{{', '.join(f'{node}: {device}' for node, _, device in pairs)}}}}}"
 
 
 def witness_spec(where: str) -> str:
@@ -141,32 +153,47 @@ def change(session: Session, edit: Edit, coming: Tuple[str, ...], going: Tuple[s
             raise TimedOut(f"applied, but the ledger's voters have not changed yet: {why}",
                            "sundog quorum status tells when they have")
         time.sleep(_LOOK_S)
-    session.say(f"the vote holders are {', '.join(sorted(names))}", {"ok": True, "voters": sorted(names)})
+    warnings = brought(old, new)
+    session.say("\n".join((f"the vote holders are {', '.join(sorted(names))}", *warnings)),
+                {"ok": True, "voters": sorted(names), "warnings": warnings})
 
 
 def must_be_usable(cluster: Cluster, holder: PassiveHolder) -> None:
     """Raises DiskUnusable, DiskFailed, CannotEdit for a partition that this host has and that would not vote."""
-    if not isinstance(holder, DiskHolder) or not os.path.exists(holder.device):
+    here = os.uname().nodename.split(".")[0]
+    if not isinstance(holder, DiskHolder) or not os.path.exists(holder.on(here)):
         return
-    from sundog.link import initdisk
+    device = holder.on(here)
     from sundog.link.key import load_key
+    from sundog.link.partition import initdisk
     key = load_key(cluster.key_file)
-    initdisk.must_be_usable(holder.device, cluster.name, tuple(cluster.nodes), key)
-    life = initdisk.life(holder.device, cluster.name, key)
+    initdisk.must_be_usable(device, cluster.name, tuple(cluster.nodes), key)
+    life = initdisk.life(device, cluster.name, key)
     for other in cluster.holders.values():
         if life and other != holder and isinstance(other, DiskHolder) \
-                and initdisk.life(other.device, cluster.name, key) == life:
-            raise CannotEdit(f"{holder.device} is the same partition as {other.device}, which votes as {other.name}",
+                and initdisk.life(other.on(here), cluster.name, key) == life:
+            raise CannotEdit(f"{device} is the same partition as {other.on(here)}, which votes as {other.name}",
                              "choose one on another disk; 'format' lists the disks, and stmsboot(8) joins their paths")
 
 
 def read(text: str, name: str) -> Cluster:
     """A configuration with the files beside the one in force. Raises ConfigError."""
-    from sundog.resource import parameters
-    reading: Reading = examine(text, name=name, types=parameters(), fetch=lambda file: text_of(Path(DIRECTORY) / file))
+    reading = examined(text, name)
     if reading.cluster is None:
         raise ConfigError(reading.problems)
     return reading.cluster
+
+
+def examined(text: str, name: str) -> Reading:
+    from sundog.resource import parameters
+    return examine(text, name=name, types=parameters(), fetch=lambda file: text_of(Path(named(DIRECTORY, file))))
+
+
+def brought(old: Cluster, new: Cluster) -> List[str]:
+    """Warnings that a change brings with it: of three votes two are left, for instance."""
+    before, after = ([f"{one.severity}: {one.text}; {one.remedy}" for one in examined(cluster.source, "").problems
+                      if one.severity == WARNING] for cluster in (old, new))
+    return [one for one in after if one not in before]
 
 
 @command.command("init-disk", epilog=EXITS)
@@ -188,8 +215,8 @@ def init_disk(session: Session, device: str, force: str) -> None:
       sundog quorum init-disk /dev/rdsk/c0t5d0s6 --force ufs
       sundog quorum init-disk /dev/rdsk/c0t5d0s6 --force sundog:shop
     """
-    from sundog.link.initdisk import initialise
     from sundog.link.key import load_key
+    from sundog.link.partition.initdisk import initialise
     cluster = read(text_of(Path(DIRECTORY) / "cluster.yaml"), os.path.join(DIRECTORY, "cluster.yaml"))
     nodes: List[str] = sorted(cluster.nodes)
     life = initialise(device, cluster.name, tuple(nodes), load_key(cluster.key_file), force)

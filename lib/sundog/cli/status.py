@@ -1,23 +1,35 @@
 """`sundog status`: the whole cluster at a glance, once or at every change."""
 import sys
+from typing import Any, Mapping
 
 import click
 
-from sundog.cli import show
-from sundog.cli.session import EXITS, Session, json_option, pass_session, until_interrupted
+from sundog.cli.parts import elsewhere, names, show
+from sundog.cli.parts.overview import overview
+from sundog.cli.parts.session import EXITS, NO_DAEMON, Session, json_option, pass_session, until_interrupted
+from sundog.control.client import Control, NoDaemon
+from sundog.errors import SundogError
 
 CLEAR = "\x1b[H\x1b[2J"
+#: The leader's word on standbys is left out when it takes longer.
+STANDBYS_S = 2.0
 
 
 @click.command(epilog=EXITS)
 @click.option("--watch", "-w", is_flag=True, help="Show it again at every change, until control-C.")
+@click.option("--all", "every", is_flag=True, help="A line for each group, even if the terminal is too small for that.")
+@click.option("--from", "node", default="", metavar="NODE", shell_complete=names.nodes,
+              help="Show what that host knows; as root.")
+@click.option("--local", is_flag=True, help="Ask no other host.")
 @json_option
 @pass_session
-def command(session: Session, watch: bool) -> None:
-    """Show nodes, links, groups and failures.
+def command(session: Session, watch: bool, every: bool, node: str, local: bool) -> int:
+    """Show what is wrong, what is under way, and what runs where.
 
-    This is what the coordinator of this host knows. The leader has a '*'. A group that is off was taken
-    offline by an operator.
+    The leader has a '*'. A group that is off was taken offline by an operator.
+
+    If this host's coordinator is down or out of the cluster, root is shown what another host knows. The exit status is
+    still 3 if it is down. --json and --watch keep to this host.
 
     \b
     Examples:
@@ -25,11 +37,54 @@ def command(session: Session, watch: bool) -> None:
       sundog status --watch
       sundog status --json | jq .groups.web.owner
     """
+    if node:
+        if watch or local:
+            raise click.UsageError("--from does not go with --watch or --local")
+        status = elsewhere.status(node)
+        session.say(overview(status, {}, show.page(), every, remote=True), status)
+        return 0
     if not watch:
-        status = session.control.status()
-        session.say(show.overview(status), status)
-        return
+        return once(session, every, local or session.json)
     before = CLEAR if sys.stdout.isatty() and not session.json else ""
     with until_interrupted():
         for status in session.control.changes():
-            session.say(before + show.overview(status) + "\n", status)
+            text = seen(session, status, every)
+            click.echo(before, nl=False)
+            session.say(text + "\n", status)
+    return 0
+
+
+def once(session: Session, every: bool, local: bool) -> int:
+    try:
+        status = session.control.status()
+    except NoDaemon as error:
+        if local or not from_another(session, str(error), every):
+            raise
+        return NO_DAEMON
+    why = f"{status['node']} is out of the cluster; 'sundog status --local' shows what it knows"
+    if local or elsewhere.is_inside(status) or not from_another(session, why, every):
+        session.say(seen(session, status, every), status)
+    return 0
+
+
+def from_another(session: Session, why: str, every: bool) -> bool:
+    """Show the status of a host that is in the cluster; False if none answers."""
+    status = elsewhere.better_status(session.path)
+    if status is not None:
+        session.close()
+        click.echo(f"sundog: {why}", err=True)
+        session.say(overview(status, {}, show.page(), every, remote=True), status)
+    return status is not None
+
+
+def seen(session: Session, status: Mapping[str, Any], every: bool) -> str:
+    """As text; "" where JSON is wanted."""
+    if session.json:
+        return ""
+    alone: Mapping[str, str] = {}
+    if status.get("leader"):
+        try:
+            alone = Control(session.path, STANDBYS_S).standbys()
+        except SundogError:             # a coordinator of an earlier version, or one that has just lost its leader
+            pass
+    return overview(status, alone, show.page(), every)

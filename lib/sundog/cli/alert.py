@@ -1,0 +1,79 @@
+"""`sundog alert`: who is told of incidents, and whether that works."""
+import os
+from typing import Any, Dict, List, Optional
+
+import click
+
+from sundog.cli.parts import show
+from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
+from sundog.control.client import TEST_S, Control, NoDaemon
+from sundog.incident.read import DIRECTORY
+
+IN_FORCE = "/etc/sundog/cluster.yaml"
+HEAD = ("ALERT", "TYPE", "TELLS OF", "WAITING", "TROUBLE")
+
+
+@click.group(epilog=EXITS)
+def command() -> None:
+    """See who is told of incidents, and try it.
+
+    \b
+    Examples:
+      sundog alert list --json
+      sundog alert test
+    """
+
+
+@command.command("list", epilog=EXITS)
+@json_option
+@pass_session
+def list_alerts(session: Session) -> None:
+    """List the alerts, with the messages that wait on any host and why they could not be sent.
+
+    \b
+    Examples:
+      sundog alert list
+      sundog alert list --json | jq '.alerts[] | select(.waiting > 0)'
+    """
+    try:
+        answer = session.control.ask(op="alerts")
+    except NoDaemon:
+        answer = {"ok": True, "alerts": _from_files()}
+    found = answer["alerts"]
+    rows = [(one["alert"], one["type"], " ".join(one["when"] + one["groups"]) or "all", str(one["waiting"]),
+             one["trouble"] or "-") for one in found]
+    session.say(show.table(HEAD, rows) if rows else "there is no alert: docs/reference/alerts.md has examples",
+                answer)
+
+
+@command.command("test", epilog=EXITS)
+@click.argument("alert", required=False)
+@click.option("--file", "-f", default=IN_FORCE, show_default=True, type=click.Path(),
+              help="The configuration that has it, applied or not.")
+@json_option
+@pass_session
+def test(session: Session, alert: Optional[str], file: str) -> int:
+    """Send a test message from this host, by one alert or by all. Whoever gets it sees that it is a test.
+
+    \b
+    Examples:
+      sundog alert test
+      sundog alert test ops --file cluster.yaml --json
+    """
+    if file == IN_FORCE and os.geteuid() != 0:
+        results = Control(session.path, TEST_S).ask(op="alert-test", alert=alert or "")["alerts"]
+    else:
+        from sundog.alertd.testing import send_tests
+        results = send_tests(file, alert or "", DIRECTORY, session.path)["alerts"]
+    ok = all(one["ok"] for one in results)
+    lines = [f"{one['alert']}: {'sent' if one['ok'] else show.printable(one['error'])}"
+             + (f" ({one['hint']})" if one["hint"] else "") for one in results]
+    session.say("\n".join(lines), {"ok": ok, "alerts": results})
+    return 0 if ok else FAILED
+
+
+def _from_files() -> List[Dict[str, Any]]:
+    from sundog.alertd.queue import PLACE, Queue
+    from sundog.config.load import load
+    from sundog.resource import parameters
+    return Queue(os.path.join(DIRECTORY, PLACE)).summary(load(IN_FORCE, parameters()).alerts)

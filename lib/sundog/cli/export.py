@@ -1,0 +1,92 @@
+"""`sundog export`: the cluster's configuration as files, to edit, to keep, or to make the next cluster's from."""
+import os
+from pathlib import Path
+from typing import Dict, List, Mapping, Optional, Tuple
+
+import click
+
+from sundog.cli.parts import changes, show, stamp
+from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
+from sundog.config.fields import BadValue
+from sundog.config.install import FILE, PRIVATE, place, write_whole
+from sundog.config.load import parse, text_of
+from sundog.config.overlay import Overlay
+from sundog.errors import ConfigProblem
+from sundog.resource import parameters
+
+
+@click.command(epilog=EXITS)
+@click.argument("directory", type=click.Path(file_okay=False), required=False)
+@click.option("--version", type=click.IntRange(1), help="An earlier configuration; see 'sundog rollback --list'.")
+@click.option("--overlay", type=click.Path(), metavar="FILE", help="Replace names and addresses as FILE says.")
+@click.option("--from", "origin", type=click.Path(), metavar="FILE", help="Read this file; no cluster is needed.")
+@click.option("--force", is_flag=True, help="Overwrite files in DIRECTORY.")
+@json_option
+@pass_session
+def command(session: Session, directory: Optional[str], version: Optional[int], overlay: Optional[str],
+            origin: Optional[str], force: bool) -> None:
+    """Write the configuration and the files that it names into DIRECTORY.
+
+    Without DIRECTORY, cluster.yaml is printed. Keys and password files are never exported. The first line names the
+    version in force: 'sundog apply' refuses the file if somebody else has applied a change since.
+
+    \b
+    An overlay makes the configuration of another cluster:
+      cluster: shop2
+      names: {n1: m1, n2: m2}
+      addresses: {10.0.0.0/24: 10.2.0.0/24}
+
+    \b
+    Examples:
+      sundog export new
+      sundog export shop2 --overlay shop2.yaml
+    """
+    if origin and version:
+        raise click.UsageError("--from and --version exclude each other")
+    found = changes.texts(changes.from_file(session, origin)[0]) if origin \
+        else session.control.ask(op="export", version=version)
+    source, files = found["source"], found["files"]
+    if overlay:
+        source, files = overlaid(overlay, source, files)
+    elif not origin:
+        status = session.control.status()
+        base, name = status["config_version"] if version else found["version"], status["cluster"]
+        source = f"{stamp.line(base, name)}\n{stamp.split(source, name)[0]}"
+    answer = {"ok": True, "version": found.get("version"), "source": source, "files": files}
+    if directory:
+        written = write(directory, {**files, FILE: source}, force)
+        session.say(f"wrote {', '.join(written)}", {**answer, "written": written})
+    elif session.json:
+        session.say("", answer)
+    else:
+        session.close()
+        click.echo(source.encode(), nl=False)
+        if files:
+            click.echo(show.fit(f"sundog: name a directory to get {', '.join(files)} as well"), err=True)
+
+
+def overlaid(overlay: str, source: str, files: Mapping[str, str]) -> Tuple[str, Dict[str, str]]:
+    """Raises ConfigProblem where the overlay, or what comes of it, is wrong."""
+    try:
+        result = Overlay(text_of(Path(overlay)), overlay).over(source, files)
+    except BadValue as error:
+        raise ConfigProblem(error.what, error.remedy) from error
+    parse(result.source, name=f"{FILE} with {overlay}", types=parameters(), files=result.files)
+    if result.kept:
+        click.echo(f"sundog: warning: both clusters will use {', '.join(result.kept)}", err=True)
+    return result.source, result.files
+
+
+def write(directory: str, texts: Mapping[str, str], force: bool) -> List[str]:
+    """The paths. Raises Failed."""
+    paths = {place(directory, name): text for name, text in texts.items()}
+    there = [path for path in paths if os.path.lexists(path)]
+    if there and not force:
+        raise Failed(f"{there[-1]} exists", "name another directory, or overwrite it with --force")
+    try:
+        for path, text in paths.items():
+            os.makedirs(os.path.dirname(path), exist_ok=True)
+            write_whole(path, text.encode(), PRIVATE)
+    except OSError as error:
+        raise Failed(f"{error.filename or directory}: {error.strerror}", "name another directory") from error
+    return list(paths)

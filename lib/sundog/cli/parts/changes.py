@@ -1,0 +1,129 @@
+"""What `diff`, `apply` and `rollback` share: showing a change, asking the operator, and putting it in force."""
+import sys
+import time
+from dataclasses import replace
+from typing import Any, Callable, Dict, List, Mapping, Optional, Tuple
+
+import click
+
+from sundog.cli.check import read
+from sundog.cli.parts import show, stamp
+from sundog.cli.parts.previews import about
+from sundog.cli.parts.session import FAILED, Failed, Session, TimedOut
+from sundog.config.install import DIRECTORY
+from sundog.config.model import Cluster
+from sundog.config.problems import ConfigError
+from sundog.control.asker import asker
+from sundog.solaris.log import harmless
+
+_LOOK_S = 0.2
+_LEAVE_WITHIN_S = 120.0
+#: The coordinator's own limits for the checks, and for stopping and starting groups, and some.
+_CHECKED_WITHIN_S, _APPLIED_WITHIN_S = 120.0, 2400.0
+
+Plain = Dict[str, Any]
+
+
+def checking(handler: Callable[..., Any]) -> Callable[..., Any]:
+    return click.option("--check/--no-check", default=True, show_default=True,
+                        help="Ask every host whether it could run what is new.")(handler)
+
+
+def confirming(handler: Callable[..., Any]) -> Callable[..., Any]:
+    return click.option("--yes", is_flag=True, help="Do not ask; stop and restart the groups that need it.")(handler)
+
+
+def from_file(session: Session, file: str) -> Tuple[Cluster, Optional[int]]:
+    """The configuration, and the version that it was exported from. Raises ConfigError."""
+    reading = read(file)
+    if reading.cluster is None:
+        session.facts["problems"] = [problem.plain() for problem in reading.problems]
+        raise ConfigError(reading.problems)
+    for problem in reading.problems:
+        click.echo(harmless(str(problem)), err=True)
+    source, base = stamp.split(reading.cluster.source, reading.cluster.name)
+    return replace(reading.cluster, source=source), base
+
+
+def texts(cluster: Cluster) -> Plain:
+    return {"source": cluster.source, "files": dict(cluster.files)}
+
+
+def foretold(session: Session, **words: Any) -> Plain:
+    return dict(session.ask(_CHECKED_WITHIN_S, op="diff", **words)["diff"])
+
+
+def show_only(session: Session, change: Mapping[str, Any], unified: bool) -> int:
+    """The exit status."""
+    refusal = [f"it would be refused: {change['refusal']}"] if change["refusal"] else []
+    session.say("\n".join([*(change["lines"] if unified else ()), described(change), *refusal]),
+                {"ok": not refusal, **change})
+    return FAILED if refusal else 0
+
+
+def described(change: Mapping[str, Any]) -> str:
+    if change["same"]:
+        return f"this is configuration {change['version']}, which is in force"
+    rows = [(one["group"], one["action"], " -> ".join(dict.fromkeys(filter(None, (one["node"], one["to"])))) or "-",
+             "-" if one["action"] in ("keep", "extend") else about(one["seconds"]), one["why"])
+            for one in change["groups"]]
+    lines = [show.table(("GROUP", "ACTION", "NODE", "TAKES", "WHY"), rows)] if rows else []
+    lines += [f"{key.replace('_', ' ')}: {', '.join(change[key])}"
+              for key in ("settings", "nodes_added", "nodes_removed") if change[key]]
+    checked = [node for node, verdict in change["hosts"].items() if verdict["checked"]]
+    return "\n".join([*(lines or ["only comments or layout differ"]), *warnings(change),
+                      *([f"checked on {', '.join(checked)}"] if checked else []),
+                      *([] if change["interrupts"] or change["refusal"] else ["no running group stops"])])
+
+
+def warnings(change: Mapping[str, Any]) -> List[str]:
+    return [f"{node}: warning: {text}" for node, verdict in change["hosts"].items() for text in verdict["warnings"]]
+
+
+def agreed(session: Session, change: Mapping[str, Any], name: str, yes: bool) -> bool:
+    """May groups stop for the configuration `name`? Raises Failed where it is not to be applied at all."""
+    session.facts["diff"] = change
+    session.close()
+    if change["refusal"]:
+        raise Failed(change["refusal"], "--no-check skips the hosts' checks" if change["hosts"] else "")
+    asks = not yes and not session.json and sys.stdin.isatty()
+    for text in [described(change)] if change["interrupts"] and not session.json else warnings(change):
+        click.echo(show.fit(text), err=True)
+    gone = ", ".join(change["nodes_removed"])
+    if asks and gone and not click.confirm(f"{name} does not name {gone}. Take that out of the cluster?", err=True):
+        raise Failed("nothing was applied", f"if {name} is an old copy, make your change in a new one of "
+                     f"{DIRECTORY}/cluster.yaml")
+    if asks and change["interrupts"] and not click.confirm("Interrupt these groups?", err=True):
+        raise Failed("nothing was applied")
+    return yes or asks and bool(change["interrupts"])
+
+
+def carry_out(session: Session, **request: Any) -> Plain:
+    """Apply or roll back, again and again until the nodes that leave are free to go.
+
+    Raises SundogError; TimedOut where a group or a vote stays for long.
+    """
+    until = time.monotonic() + _LEAVE_WITHIN_S
+    while True:
+        try:
+            answer = session.ask(_APPLIED_WITHIN_S, by=asker(), **request)
+        except KeyboardInterrupt:
+            raise Failed("the change goes on without this command", "follow it by 'sundog status --watch'") from None
+        if not answer.get("leaving"):
+            return answer
+        if time.monotonic() > until:
+            raise TimedOut("not applied yet: " + "; ".join(answer["leaving"].values()),
+                           "it is to give that up, and gets nothing new; do the same again when it has: sundog status")
+        request["base_version"] = answer.get("version")
+        time.sleep(_LOOK_S)
+
+
+def report(session: Session, answer: Plain) -> None:
+    """Raises Failed where the configuration is in force, but something of it does not run."""
+    failed = answer.get("failed")
+    if failed:
+        session.facts.update(version=answer["version"], failed=failed)
+        raise Failed(f"configuration {answer['version']} is in force, but "
+                     + "; ".join(f"see to group {name}: {why}" for name, why in failed.items()),
+                     "'sundog log' has the cause; 'sundog rollback' goes back")
+    session.say(answer["text"], {**answer, "hosts": session.facts.get("diff", {}).get("hosts", {})})

@@ -1,0 +1,50 @@
+"""Asks other hosts directly, for root on a host whose coordinator is down or out of the cluster."""
+import os
+from typing import Any, Dict, Mapping, Optional
+
+from sundog.control.client import CLUSTER, CONTROL
+from sundog.errors import SundogError
+
+WITHIN_S = 3.0
+
+Answer = Dict[str, Any]
+
+
+def possible(control: str) -> bool:
+    """Another socket than the usual one may belong to another cluster than /etc/sundog."""
+    return control == CONTROL and os.geteuid() == 0 and os.path.exists(CLUSTER)
+
+
+def status(node: str = "") -> Answer:
+    """The status of that node, or of the first that hears a leader. Raises SundogError."""
+    import asyncio
+
+    from sundog.peers import of_this_host
+    peers, request = of_this_host(CLUSTER), {"op": "status"}
+    if node:
+        return dict(asyncio.run(peers.ask(node, request, WITHIN_S))["status"])
+    return dict(asyncio.run(peers.ask_any(request, lambda answer: is_inside(answer["status"]), WITHIN_S))[1]["status"])
+
+
+def better_status(control: str) -> Optional[Answer]:
+    try:
+        return status() if possible(control) else None
+    except SundogError:
+        return None
+
+
+def is_inside(status: Mapping[str, Any]) -> bool:
+    return bool(status.get("leader")) and status["nodes"].get(status["node"], {}).get("state") != "out"
+
+
+def all_hosts(control: str, request: Mapping[str, Any]) -> Dict[str, Answer]:
+    """The answers of the other nodes; none where they cannot be asked."""
+    if not possible(control):
+        return {}
+    import asyncio
+
+    from sundog.peers import of_this_host
+    try:
+        return asyncio.run(of_this_host(CLUSTER).ask_all(request, within_s=WITHIN_S))
+    except SundogError as error:
+        return {"the other hosts": {"ok": False, "error": str(error)}}

@@ -1,0 +1,117 @@
+"""What `suspend`, `resume`, `node drain` and their kin have in common: the options, and the wait."""
+import time
+from typing import Any, Callable, Dict, List, Mapping, Set, Tuple
+
+import click
+
+from sundog.cli.parts.durations import seconds
+from sundog.cli.parts.session import Failed, Session, TimedOut, json_option, pass_session
+from sundog.control.client import Refused
+from sundog.core.ledger.whys import kept
+
+QUIET_S = 3.0                           # nothing has moved for so long: is there anything yet to come?
+_LONGEST_S = 366 * 86400
+
+
+def lasting(context: click.Context, option: click.Parameter, value: str) -> int:
+    """Whole seconds; 0 where there is no end."""
+    if not value:
+        return 0
+    for_s = seconds(context, option, value)
+    if not 1 <= for_s <= _LONGEST_S:
+        raise click.BadParameter("from one second to a year", context, option)
+    return int(for_s)
+
+
+def said(context: click.Context, option: click.Parameter, value: str) -> str:
+    if not value.split():
+        raise click.BadParameter("say why, for those who read 'sundog status' meanwhile", context, option)
+    return " ".join(value.split())
+
+
+def reason(handler: Callable[..., Any]) -> Callable[..., Any]:
+    return click.option("--reason", required=True, metavar="TEXT", callback=said,
+                        help="Why; shown in every status until it is over.")(handler)
+
+
+def suspending(handler: Callable[..., Any]) -> Callable[..., Any]:
+    """The options of everything that suspends."""
+    for option in (
+            click.option("--fail-over", is_flag=True, help="Start a group elsewhere all the same when its host dies."),
+            click.option("--for", "for_s", required=True, metavar="DURATION", callback=lasting,
+                         help="When it ends by itself: 30m, 4h."), reason):
+        handler = option(handler)
+    return json_option(pass_session(handler))
+
+
+def ask(session: Session, request: str, **words: Any) -> None:
+    """One that ends with the leader's answer."""
+    text = put(session, request, **words)
+    session.say(text, {"ok": True, "text": text})
+
+
+def put(session: Session, request: str, **words: Any) -> str:
+    """Put it to the leader; raises Failed where that is of a version that does not know of it."""
+    try:
+        return session.control.maintain(request, **words)
+    except Refused as refused:
+        if refused.what.strip() not in ("there is no group", f"{request} is no request"):
+            raise
+        raise Failed("the node that leads runs an earlier version of Sundog, which does not know of this",
+                     "upgrade all hosts first") from refused
+
+
+def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float | None") -> None:
+    """Have it emptied, and wait for that if there is a `timeout` (seconds). Raises Failed or TimedOut."""
+    there = {name for name, group in session.control.status()["groups"].items() if is_at(group, node)}
+    text = put(session, "suspend", node=node, reason=reason, for_s=for_s)
+    if timeout is None:
+        session.say(text, {"ok": True, "text": text})
+        return
+    begin = quiet_since = time.monotonic()
+    left = before = moving(session.control.status(), node, there)
+    with session.control.open(op="watch") as lines:
+        while left:
+            now = time.monotonic()
+            if now >= begin + timeout:
+                raise TimedOut(f"not yet online elsewhere: {', '.join(left)}; they go on moving",
+                               "sundog status --watch")
+            if now >= quiet_since + QUIET_S:
+                stays = staying(session, node, left)
+                if stays:
+                    raise Failed(f"{node} takes no group any more, but no other host has {'; '.join(stays)}",
+                                 "'sundog group move GROUP --anyway' insists where somebody uses it, 'sundog group "
+                                 "offline GROUP' stops it")
+                quiet_since = now
+            answer = lines.next(0.5)
+            left = moving(answer["status"], node, there) if answer and "status" in answer else left
+            if left != before:
+                before, quiet_since = left, time.monotonic()
+    took = time.monotonic() - begin
+    session.say(f"{node} is empty, after {took:.1f} s, and stays so until 'sundog node resume {node}'",
+                {"ok": True, "text": text, "node": node, "elapsed_s": round(took, 3)})
+
+
+def is_at(group: Mapping[str, Any], node: str) -> bool:
+    return group.get("owner") == node and group["state"] != "offline"
+
+
+def moving(status: Mapping[str, Any], node: str, there: Set[str]) -> Dict[str, Tuple[str, str]]:
+    """The groups that are on the node, or were `there` and are not online yet elsewhere: each with its state and why.
+    """
+    return {name: (group["state"], str(group.get("why") or "")) for name, group in status["groups"].items()
+            if is_at(group, node)
+            or (name in there and group["state"] != "online" and group.get("wanted", "online") == "online")}
+
+
+def staying(session: Session, node: str, left: Mapping[str, Tuple[str, str]]) -> List[str]:
+    """Why each of them stays; none while one may go yet."""
+    stays = []
+    for name, (state, why) in left.items():
+        others = [one for one in session.control.explain(name)["candidates"] if one["node"] != node]
+        may_go = not why.startswith(kept("")) and any(one["verdict"] in ("fits", "chosen") for one in others)
+        if may_go or state not in ("online", "offline"):
+            return []
+        elsewhere = "; ".join(f"{one['node']}: {one['verdict']}" for one in others) or "it has no other node"
+        stays.append(f"{name} ({why if why.startswith(kept('')) else elsewhere})")
+    return stays

@@ -1,0 +1,199 @@
+"""The whole cluster at a glance: what is wrong first, then what runs where. Pure: from the status alone."""
+from typing import Any, Dict, Iterable, List, Mapping, Sequence, Tuple
+
+from sundog.cli.parts import show
+from sundog.cli.parts.colour import coloured
+from sundog.cli.parts.show import Page, printable
+from sundog.language import local
+
+Status = Mapping[str, Any]
+#: Group -> what speaks against every other host.
+Alone = Mapping[str, str]
+#: Lines of a terminal that are not the answer's: the command, and the next prompt.
+TAKEN = 3
+MOST_NAMES = 6
+
+
+def overview(status: Status, alone: Alone, on: Page, every: bool = False, remote: bool = False) -> str:
+    """`every`: a line for each group, even where a terminal has no room for that. `remote`: of another host."""
+    lease = status.get("lease_s")
+    first = (f"cluster {status['cluster']}, configuration {status.get('config_version')}, "
+             f"ledger {status.get('version')}; leader {status.get('leader') or 'none'}; "
+             f"{'told by' if remote else 'this is'} {status['node']}, "
+             + (f"lease {lease:.1f} s" if isinstance(lease, (int, float)) else "no lease"))
+    if status.get("mode") == "single":
+        first, alone = f"single host {status['node']}, configuration {status.get('config_version')}", {}
+    lines = [line for text in (first, status.get("waits")) if text for line in show.wrapped(local(text), on.width)]
+    lines += section("WRONG", wrong(status, alone), on, "red")
+    lines += section("MAINTENANCE", [*maintenance(status), *detached(status)], on, "yellow")
+    moving = [show.under_way(name, group) for name, group in status["groups"].items()]
+    lines += section("UNDER WAY", [line for line in moving if line], on, "yellow")
+    lines += ["", *show.table(show.NODE_HEAD, nodes(status, on), on).split("\n")]
+    end = [line for text in (*versions(status), *warnings(status), *arbiter(status))
+           for line in show.wrapped(local(text), on.width, "  ")]
+    end = ["", *end] if end else []
+    room = on.height - TAKEN - len(lines) - len(end) - 2
+    return "\n".join([*lines, "", *groups(status, on, 0 if every else max(room, 1) if on.height else 0), *end])
+
+
+def section(head: str, said: Sequence[str], on: Page, colour: str) -> List[str]:
+    """Nothing where there is nothing to say."""
+    lines = [line for text in said for line in show.wrapped(f"  {printable(local(text))}", on.width, "    ")]
+    return ["", coloured(local(head), f"bold {colour}") if on.width else local(head), *lines] if lines else []
+
+
+def maintenance(status: Status) -> List[str]:
+    """What is drained or suspended: why, by whom, until when."""
+    return [f"{one['what']} is {one['done']} {'until ' + when(one['until']) if one['until'] else 'until it is resumed'}"
+            f", since {when(one['since'])}: {one['reason']} ({one['by']})" for one in status.get("maintenance") or ()]
+
+
+def detached(status: Status) -> List[str]:
+    return [f"{name} runs its groups without a coordinator, and nothing watches or moves them: 'svcadm enable -r "
+            f"sundog' there; if it is off, 'sundog fence confirm {name}'"
+            for name, node in status["nodes"].items() if node.get("detached")]
+
+
+def versions(status: Status) -> List[str]:
+    """Each host's Sundog, in one line."""
+    hosts: Dict[str, List[str]] = {}
+    for name, node in status["nodes"].items():
+        if "version" in node:
+            hosts.setdefault(node["version"] or "unknown", []).append(name)
+    said = [f"{version} on {'all hosts' if len(hosts) == 1 else ', '.join(names)}" for version, names in hosts.items()]
+    return [printable(f"version {'; '.join(said)}")] if said else []
+
+
+def when(seconds: float) -> str:
+    """An instant of a wall clock, as this host shows it."""
+    from datetime import datetime, timezone
+    return show.clock(datetime.fromtimestamp(seconds, timezone.utc).isoformat())
+
+
+def nodes(status: Status, on: Page) -> List[show.Row]:
+    """Where many links would leave the groups no room, those that are up are counted."""
+    rows = show.node_rows(status)
+    if on.width and any(len(row[3]) > on.width // 3 for row in rows):
+        return [(*row[:3], links(status["nodes"][name].get("links") or {}), row[4])
+                for name, row in zip(status["nodes"], rows)]
+    return rows
+
+
+def links(states: Mapping[str, str]) -> str:
+    up = sum(state == "up" for state in states.values())
+    return ", ".join([f"{link} {state}" for link, state in states.items() if state != "up"]
+                     + ([f"{up} up"] if up else [])) or "-"
+
+
+def groups(status: Status, on: Page, room: int) -> List[str]:
+    """The table of groups. Where more than `room` lines are needed, those that are well are counted (0: no bound)."""
+    rows = show.group_rows(status)
+    if on.width:                        # what is to say of single resources stands further up
+        rows = [(*row[:4], show.count(group), row[5]) for row, group in zip(rows, status["groups"].values())]
+    more = 0
+    if room and len(rows) > room:
+        kept = [row for row, group in zip(rows, status["groups"].values()) if not well(group)]
+        more, rows = len(rows) - len(kept), kept
+    told = f"{more} {'more ' if rows else ''}groups are online and well: 'sundog status --all' has a line for each"
+    return [*(show.table(show.GROUP_HEAD, rows, on, cut=True).split("\n") if rows or not more else []),
+            *([local(told)] if more else [])]
+
+
+def well(group: Mapping[str, Any]) -> bool:
+    return bool(group["state"] == "online" and not group.get("doing") and not show.odd(group))
+
+
+def wrong(status: Status, alone: Alone) -> List[str]:
+    """What an operator should see to, the worst first."""
+    of_groups = status["groups"].items()
+    outside = status["nodes"].get(status["node"], {}).get("state") == "out"
+    lost = [] if status.get("leader") else [f"{status['node']} hears no leader: what it shows of other hosts may be "
+                                            "old; ask one of them, too"]
+    return [*lost, *together((name, trouble(group)) for name, group in of_groups),
+            *(f"{name}: {'not in the cluster' if node['state'] == 'out' else node['state']} for "
+              f"{show.age(node.get('since_s'))}" for name, node in status["nodes"].items() if node["state"] != "up"
+              and not (outside and node["state"] == "unknown")),
+            *(f"{name}: link {link} {state}" for name, node in status["nodes"].items() if node["state"] == "up"
+              for link, state in (node.get("links") or {}).items() if state in ("lost", "down")),
+            *sick(status), *failures(status),
+            *together((name, f"no other host could take it: {why}") for name, why in alone.items()),
+            *together((name, f"{group['misplaced']}; see 'sundog balance'") for name, group in of_groups
+                      if group.get("misplaced")),
+            *fence_troubles(status), *dropped(status)]
+
+
+def trouble(group: Mapping[str, Any]) -> str:
+    """Why its users are not served, or not by all of it."""
+    if group["state"] == "stop-failed":
+        return f"does not stop on {group['owner']}: {show.reason(group)}"
+    if group["state"] == "offline" and group.get("wanted") == "online":
+        return f"offline: {show.reason(group) or 'no reason is known'}"
+    said = list(show.odd(group).values()) if group["state"] == "online" and not group.get("doing") else []
+    said += [f"{name} says: {one['said']}" for name, one in (group.get("monitors") or {}).items()
+             if one["state"] == "bad"]
+    return ", ".join(said)
+
+
+def together(said: Iterable[Tuple[str, str]]) -> List[str]:
+    """"web, db: offline": names of which the same is said share a line; nothing is said of those with no text."""
+    names: Dict[str, List[str]] = {}
+    for name, text in said:
+        if text:
+            names.setdefault(text, []).append(name)
+    return [f"{named(found)}: {text}" for text, found in names.items()]
+
+
+def named(names: Sequence[str]) -> str:
+    if len(names) <= MOST_NAMES:
+        return ", ".join(names)
+    return f"{', '.join(names[:MOST_NAMES - 1])} and {len(names) - MOST_NAMES + 1} more"
+
+
+def failures(status: Status) -> List[str]:
+    return [f"{name} failed on {failure['node']}"
+            + (f" {failure['count']} times" if failure.get("count", 1) > 1 else "")
+            + f": {printable(failure.get('reason') or 'no reason given')}; 'sundog group clear {name}' forgets it"
+            for name, group in status["groups"].items() for failure in group.get("failures") or ()]
+
+
+def warnings(status: Status) -> List[str]:
+    """What serves, and an operator should know of all the same; and whether anybody looks."""
+    lines = [f"{name}: {looked_at}: {printable(one['warning'])}" for name, group in status["groups"].items()
+             for looked_at, one in {**(group.get("watch") or {}), **(group.get("monitors") or {})}.items()
+             if one.get("warning")]
+    lines += [f"{status['node']}: {name}: {printable(one['warning'])}"
+              for name, one in (status.get("monitors") or {}).items() if one.get("warning")]
+    unseen = {one["said"] for group in status["groups"].values() for one in (group.get("watch") or {}).values()
+              if one["state"] == "waiting" and one.get("said")}
+    return lines + [f"what runs on {status['node']} is not looked at: {said}" for said in sorted(unseen)]
+
+
+def arbiter(status: Status) -> List[str]:
+    """How the ping arbiter's targets look from here."""
+    targets = (status.get("arbiter") or {}).get("targets") or {}
+    said = ", ".join(f"{name} {'answers' if one['answers'] else 'is silent'}" for name, one in targets.items())
+    return [f"arbiter: {said}; {status['arbiter']['threshold']} must answer"] if targets else []
+
+
+def sick(status: Status) -> List[str]:
+    """What the probes of this host have found, and the state of its watchdog if that is bad."""
+    host = dict(status.get("host") or {})
+    failfast = host.pop("failfast", None) or {}
+    lines = [f"{status['node']} is not well: {printable(text)}" for text in host.values() if text != "well"]
+    lines += [f"{status['node']}: {name} says: {printable(one['said'])}"
+              for name, one in (status.get("monitors") or {}).items() if one["state"] == "bad"]
+    if failfast.get("watchdog") == "failing":
+        lines.append(f"{status['node']}: its controller's watchdog does not take its commands")
+    return lines
+
+
+def fence_troubles(status: Status) -> List[str]:
+    return [f"fence device {level['device']} of {node} does not work: {printable(level['error'])}"
+            for node, levels in (status.get("fence") or {}).items() for level in levels if level["error"]]
+
+
+def dropped(status: Status) -> List[str]:
+    counts = (status.get("counters") or {}).get("dropped") or {}
+    said = (("key", "with a wrong key (another cluster on this network, or another key file)"),
+            ("garbage", "that were garbage"))
+    return [f"{counts[kind]} frames dropped {why}" for kind, why in said if counts.get(kind)]

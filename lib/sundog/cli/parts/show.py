@@ -1,0 +1,207 @@
+"""How answers look: tables, ages, reasons. A terminal gets colours and lines that fit, a pipe plain columns."""
+import re
+import shutil
+import sys
+import textwrap
+from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Sequence
+
+from sundog.cli.parts.colour import coloured
+from sundog.language import local
+from sundog.solaris.log import harmless
+
+Row = Sequence[str]
+LEAST = 20                              # what the last column of a table has at least
+COLOURS: Mapping[str, str] = {
+    "up": "green", "online": "green", "down": "red", "out": "red", "stop-failed": "red", "maintenance": "red",
+    "starting": "yellow", "stopping": "yellow", "unknown": "yellow", "chosen": "green",
+}
+
+#: Columns that hold Sundog's own words. The others hold names, which are never translated.
+_WORDY = frozenset(("STATE", "FOR", "WHY", "VERDICT", "WHAT", "CAUSE", "LASTED", "AWAY"))
+#: Stands before each character of double width during layout, so that a text's length is its width.
+_HALF = "\uffff"
+
+#: What colours our own words: bold, red, green, yellow, and the end of it.
+_DRAWN = re.compile(r"(\x1b\[(?:0|1|31|32|33)(?:;(?:1|31|32|33))*m)")
+
+
+def fit(text: str) -> str:
+    """`text` as it may go to a terminal, which obeys nothing in it but our colours: it may quote anything."""
+    return "".join(part if place % 2 else harmless(part) for place, part in enumerate(_DRAWN.split(text)))
+
+
+class Page(NamedTuple):
+    """What an answer is written on. A pipe has no width, no height and no colours."""
+    width: int = 0
+    height: int = 0
+
+
+def page() -> Page:
+    return Page(*shutil.get_terminal_size()) if sys.stdout.isatty() else Page()
+
+
+def table(head: Row, rows: Sequence[Row], on: Optional[Page] = None, cut: bool = False) -> str:
+    """The rows under their heads, the columns aligned. `cut`: the last column is cut, rather than wrapped."""
+    rows = [[_widened(printable(local(cell) if name in _WORDY else cell)) for name, cell in zip(head, row)]
+            for row in rows]
+    head, width = [_widened(local(name)) for name in head], (on or page()).width
+    return (drawn(head, rows, width, cut) if width else plain(head, rows)).replace(_HALF, "")
+
+
+def _widened(text: str) -> str:
+    if text.isascii():
+        return text
+    from unicodedata import east_asian_width
+    return "".join(_HALF + c if east_asian_width(c) in "WF" else c for c in text.replace(_HALF, ""))
+
+
+def plain(head: Row, rows: Sequence[Row]) -> str:
+    widths = widths_of(head, rows)
+    return "\n".join("  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip() for row in (head, *rows))
+
+
+def widths_of(head: Row, rows: Sequence[Row]) -> List[int]:
+    return [max(len(row[column]) for row in (head, *rows)) for column in range(len(head))]
+
+
+def printable(text: str) -> str:
+    """`text` in one line and without control sequences: a reason may quote what any command printed."""
+    return "".join(c if c.isprintable() else " " for c in text)
+
+
+def drawn(head: Row, rows: Sequence[Row], width: int, cut: bool = False) -> str:
+    """In colour, and no wider than the terminal as far as the last column can give way."""
+    *before, _ = widths_of(head, rows)
+    room = max(width - sum(before) - 2 * len(before), LEAST)
+    lines = ["  ".join(coloured(cell, "bold") + " " * (wide - len(cell))
+                       for cell, wide in zip(head, [*before, len(head[-1])]))]
+    for *cells, last in rows:
+        first, *more = [shortened(last, room)] if cut else wrapped(last, room)
+        begin = "".join(painted(cell) + " " * (wide - len(cell) + 2) for cell, wide in zip(cells, before))
+        lines += [(begin + painted(first)).rstrip(), *(" " * (sum(before) + 2 * len(before)) + line for line in more)]
+    return "\n".join(lines)
+
+
+def painted(cell: str) -> str:
+    word = cell if cell.isascii() else next((one for one in COLOURS if local(one) == cell.replace(_HALF, "")), "")
+    return coloured(cell, COLOURS[word]) if word in COLOURS else cell
+
+
+def shortened(text: str, room: int) -> str:
+    return text if len(text) <= room else text[:room - 1] + "…"
+
+
+def wrapped(text: str, width: int, indent: str = "") -> List[str]:
+    """At least one line; a width of 0 has room for all."""
+    if not width:
+        return [text]
+    text = _widened(text)
+    # A break between the halves of a character makes the next line one column longer.
+    lines = textwrap.wrap(text, max(width - (_HALF in text), 1), subsequent_indent=indent, break_on_hyphens=False)
+    return [line.replace(_HALF, "") for line in lines] or [""]
+
+
+def age(seconds: Any) -> str:
+    """How long something has lasted, in one unit: 45 s, 12 min, 3 h, 9 d."""
+    if not isinstance(seconds, (int, float)):
+        return "-"
+    for unit, length in (("d", 86400), ("h", 3600), ("min", 60)):
+        if seconds >= 2 * length:
+            return f"{int(seconds // length)} {unit}"
+    return f"{int(seconds)} s"
+
+
+def clock(instant: Optional[str]) -> str:
+    """When something was, as this host's clock shows it: 12:03:10, or with its date if that is not today."""
+    from datetime import datetime
+    try:
+        at = datetime.fromisoformat((instant or "").replace("Z", "+00:00")).astimezone()
+    except ValueError:
+        return ""
+    return f"{at:%H:%M:%S}" if at.date() == datetime.now().date() else f"{at:%Y-%m-%d %H:%M}"
+
+
+def node_rows(status: Mapping[str, Any]) -> List[Row]:
+    """NODE STATE FOR LINKS GROUPS"""
+    rows: List[Row] = []
+    for name, node in status["nodes"].items():
+        links = ", ".join(f"{link} {state}" for link, state in node.get("links", {}).items()) or "-"
+        groups = " ".join(group for group, entry in status["groups"].items()
+                          if entry.get("owner") == name and entry["state"] != "offline") or "-"
+        mark = "*" if name == status.get("leader") else ""
+        rows.append((name + mark, node["state"], age(node.get("since_s")), links, groups))
+    return rows
+
+
+NODE_HEAD = ("NODE", "STATE", "FOR", "LINKS", "GROUPS")
+GROUP_HEAD = ("GROUP", "STATE", "FOR", "NODE", "RESOURCES", "WHY")
+
+
+def group_rows(status: Mapping[str, Any]) -> List[Row]:
+    rows: List[Row] = []
+    for name, group in status["groups"].items():
+        owner = group.get("owner") if group["state"] != "offline" else None
+        state = group["state"] if group.get("wanted") in (None, "online") or group["state"] != "offline" else "off"
+        rows.append((name, state, age(group.get("since_s")), owner or "-", resources(group), reason(group) or "-"))
+    return rows
+
+
+def reason(group: Mapping[str, Any]) -> str:
+    """Why it is as it is, and since when that is so."""
+    why, since = str(group.get("why") or ""), clock(group.get("why_since"))
+    return f"{why} ({since})" if why and since else why
+
+
+def resources(group: Mapping[str, Any]) -> str:
+    """How many resources are online and well, and what is to say of the others."""
+    well = count(group)
+    said = [*odd(group).values(), *asides(group)]
+    return f"{well} ({', '.join(said)})" if said and well != "-" else well
+
+
+def count(group: Mapping[str, Any]) -> str:
+    """"2/3": so many are online and well."""
+    states: Dict[str, str] = group.get("resources") or {}
+    if not states or group["state"] == "offline" and set(states.values()) <= {"offline", "disabled"}:
+        return "-"
+    return f"{len(states) - len(odd(group))}/{len(states)}"
+
+
+def odd(group: Mapping[str, Any]) -> Dict[str, str]:
+    """What is to say of each resource that is not online, or does not serve."""
+    states: Dict[str, str] = group.get("resources") or {}
+    ill = {name: f"{name} ill: {printable(one.get('said') or 'it does not serve')}"
+           for name, one in (group.get("watch") or {}).items() if one["state"] == "bad" and name in states}
+    return {**{name: f"{name} {state}" for name, state in states.items() if state != "online"},
+            **{name: said for name, said in ill.items() if states[name] == "online"}}
+
+
+def asides(group: Mapping[str, Any]) -> List[str]:
+    """Resources that nobody looks at, and what monitors say."""
+    states, strange = group.get("resources") or {}, odd(group)
+    return [*(f"{name} not watched" for name, one in (group.get("watch") or {}).items()
+              if one["state"] == "off" and name in states and name not in strange),
+            *(f"{name} says: {printable(one['said'])}" for name, one in (group.get("monitors") or {}).items()
+              if one["state"] == "bad")]
+
+
+def under_way(name: str, group: Mapping[str, Any]) -> str:
+    """"web is stopping on n1 for 12 s: zone web1 shuts down"; empty where nothing is under way."""
+    if group.get("waits_for_groups"):
+        step = "start" if group["state"] == "offline" else "stop"
+        return f"the {step} of {name} waits for {', '.join(group['waits_for_groups'])}"
+    doing = group.get("doing") or (group["state"] if group["state"] in ("starting", "stopping") else "")
+    if not doing:
+        return ""
+    lasts = f" for {age(group['since_s'])}" if doing == group["state"] and group.get("since_s") is not None else ""
+    waits = f": {printable(group['waits_for'])}" if group.get("waits_for") else ""
+    return f"{name} is {doing} on {group['owner']}{lasts}{waits}"
+
+
+def entry(entry: Mapping[str, Any]) -> str:
+    """One line of the journal."""
+    about = " ".join(word for word in (entry.get("group"), entry.get("node")) if word)
+    about = f"[{entry['host']}] {about:<12}" if entry.get("host") else about
+    line = f"{entry['time']}  {entry['severity']:<7}  {entry['code']:<16}  {about:<12}  {printable(entry['text'])}"
+    colour = {"error": "red", "warning": "yellow"}.get(entry["severity"])
+    return coloured(line, colour) if colour and sys.stdout.isatty() else line

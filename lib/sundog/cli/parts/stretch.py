@@ -1,0 +1,34 @@
+"""Orders a stretch of time-outs, and waits until hosts have the longer leases."""
+import time
+from typing import Any, Mapping
+
+import click
+
+from sundog.cli.parts.session import Failed, Session, TimedOut
+from sundog.core.ledger.timeouts import MOST_STRETCH
+
+FACTOR = click.FloatRange(1, MOST_STRETCH)
+_IN_FORCE_WITHIN_S, _LOOK_S = 20.0, 0.05
+_RENEWED_AFTER = 0.3                    # of L: three heartbeats of every host
+
+
+def timeouts_of(status: Mapping[str, Any]) -> Mapping[str, float]:
+    """Raises Failed."""
+    if "timeouts" not in status:
+        raise Failed("the coordinator that runs here is of an earlier version", "svcadm restart sundog/coordinator")
+    return dict(status["timeouts"])
+
+
+def stretched(session: Session, factor: float, for_s: int, group: str = "", reason: str = "") -> str:
+    """The leader's answer. Raises Refused, TimedOut."""
+    text = session.control.stretch(factor, for_s, group, reason)
+    until = time.monotonic() + _IN_FORCE_WITHIN_S
+    while factor > 1 and not group:
+        now = timeouts_of(session.control.status())
+        if now["lease_s"] >= now["timeout_s"] * factor:
+            time.sleep(_RENEWED_AFTER * now["timeout_s"])
+            break
+        if time.monotonic() >= until:
+            raise TimedOut("the stretch is accepted, but leases are not longer yet", "sundog timeouts show")
+        time.sleep(_LOOK_S)
+    return text

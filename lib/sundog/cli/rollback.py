@@ -1,0 +1,46 @@
+"""`sundog rollback`: put an earlier configuration in force again."""
+from datetime import datetime
+from typing import Optional
+
+import click
+
+from sundog.cli.parts import changes, show
+from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
+
+
+@click.command(epilog=EXITS)
+@click.argument("version", type=click.IntRange(1), required=False)
+@click.option("--list", "listed", is_flag=True, help="List the versions that this host has kept.")
+@click.option("-n", "--dry-run", is_flag=True, help="Only say what it would do.")
+@changes.confirming
+@changes.checking
+@json_option
+@pass_session
+def command(session: Session, version: Optional[int], listed: bool, dry_run: bool, yes: bool, check: bool) -> int:
+    """Go back to the previous configuration, or to VERSION.
+
+    It is checked and applied like any other, and gets a new version number. So a second rollback undoes the first.
+
+    \b
+    Examples:
+      sundog rollback
+      sundog rollback --list
+      sundog rollback 7 --dry-run
+    """
+    kept = session.control.ask(op="versions")
+    base = kept["version"]
+    if listed:
+        rows = [(f"{one['version']}{' (in force)' * (one['version'] == base)}",
+                 f"{datetime.fromtimestamp(one['time']):%Y-%m-%d %H:%M:%S}", one["change"] or "-")
+                for one in kept["versions"]]
+        session.say(show.table(("VERSION", "SAVED", "CHANGE"), rows, cut=True), kept)
+        return 0
+    if version is None and base < 2:
+        raise Failed("there is no earlier configuration: the first one is in force")
+    words = {"version": version or base - 1, "base_version": base}
+    change = changes.foretold(session, **words, check=check)
+    if dry_run:
+        return changes.show_only(session, change, unified=True)
+    stop = changes.agreed(session, change, f"configuration {words['version']}", yes)
+    changes.report(session, changes.carry_out(session, op="rollback", **words, stop=stop))
+    return 0

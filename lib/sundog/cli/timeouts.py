@@ -1,0 +1,73 @@
+"""`sundog timeouts`: longer time-outs for a while."""
+import click
+
+from sundog.cli.parts.maintenance import lasting
+from sundog.cli.parts.overview import maintenance
+from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
+from sundog.cli.parts.stretch import FACTOR, stretched, timeouts_of
+
+
+@click.group()
+def command() -> None:
+    """Stretch time-outs for a while, or show them."""
+
+
+@command.command(epilog=EXITS)
+@click.argument("factor", type=FACTOR)
+@click.argument("group", default="")
+@click.option("--for", "for_s", required=True, metavar="DURATION", callback=lasting,
+              help="When it ends by itself: 30m, 4h.")
+@click.option("--reason", default="", metavar="TEXT", help="Why; shown in every status until it is over.")
+@json_option
+@pass_session
+def stretch(session: Session, factor: float, group: str, for_s: int, reason: str) -> None:
+    """Make time-outs FACTOR times as long, while all groups run.
+
+    Heartbeats, methods and monitors get that much more time on all hosts, so a failover takes longer too. With GROUP
+    only that group's methods and monitors do. FACTOR is from 1 to 100, and replaces an earlier one.
+
+    \b
+    Examples:
+      sundog timeouts stretch 3 --for 2h --reason "storage firmware"
+      sundog timeouts stretch 10 --for 30m db
+    """
+    text = stretched(session, factor, for_s, group, reason)
+    now = timeouts_of(session.control.status())
+    more = "" if group else f"; a silent host loses its groups after {now['wait_s']:g} s"
+    session.say(text + more, {"ok": True, "text": text, **now})
+
+
+@command.command(epilog=EXITS)
+@click.argument("group", default="")
+@json_option
+@pass_session
+def reset(session: Session, group: str) -> None:
+    """End the stretch of the cluster, or that of GROUP, now.
+
+    Takeovers wait the longer time until the last long lease has run out.
+
+    \b
+    Examples:
+      sundog timeouts reset
+      sundog timeouts reset db
+    """
+    text = stretched(session, 1, 0, group)
+    session.say(text, {"ok": True, "text": text})
+
+
+@command.command(epilog=EXITS)
+@json_option
+@pass_session
+def show(session: Session) -> None:
+    """Show the heartbeat time-out in force, and what is stretched.
+
+    \b
+    Examples:
+      sundog timeouts show
+      sundog timeouts show --json | jq .wait_s
+    """
+    status = session.control.status()
+    now, rows = timeouts_of(status), [one for one in status.get("maintenance", ()) if "factor" in one]
+    head = f"timing.timeout is {now['timeout_s']:g} s; a silent host loses its groups after {now['wait_s']:g} s"
+    session.say("\n".join([head, *(maintenance({"maintenance": rows}) or ["nothing is stretched"])]),
+                {**now, "stretches": rows})

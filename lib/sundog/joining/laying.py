@@ -1,0 +1,62 @@
+"""Lay down a cluster's key and configuration on a host that has neither: first beside their places, then all at once.
+
+A key that is there is never written over.
+"""
+import contextlib
+import os
+from typing import Mapping
+
+from sundog.config.install import PRIVATE, beside, discard, places, put_in_place, sync_directory, write
+from sundog.errors import SundogError
+
+
+class Laying:
+    """Raises SundogError when a file cannot be written; then nothing is there."""
+
+    def __init__(self, key_file: str, key: bytes, source: str, files: Mapping[str, str], directory: str) -> None:
+        self.key_file = key_file
+        self.texts = places(source, files, directory)
+        self.new_key = not _has(key_file, key)
+        texts = {path: text.encode() for path, text in self.texts.items()}
+        try:
+            for path, text in {**({key_file: key} if self.new_key else {}), **texts}.items():
+                os.makedirs(os.path.dirname(path), 0o755, exist_ok=True)
+                write(beside(path), text, PRIVATE)
+        except OSError as error:
+            self.drop()
+            raise SundogError(f"{error.filename}: {error.strerror}",
+                              f"run it as root; is {directory} writable?") from None
+
+    def settle(self) -> None:
+        """Put all in place, cluster.yaml last. Raises SundogError."""
+        try:
+            if self.new_key:
+                os.link(beside(self.key_file), self.key_file)
+                os.unlink(beside(self.key_file))
+                sync_directory(os.path.dirname(self.key_file))
+            for path in self.texts:
+                put_in_place(path)
+        except OSError as error:
+            self.drop()
+            raise SundogError(f"{error.filename2 or error.filename}: {error.strerror}", "see what is there, and who "
+                              "writes it; then begin again") from None
+
+    def drop(self) -> None:
+        """Forget what is not in place."""
+        with contextlib.suppress(OSError):
+            discard((self.key_file, *self.texts))
+
+
+def _has(path: str, key: bytes) -> bool:
+    """Is it there already? Raises SundogError for another one."""
+    try:
+        with open(path, "rb") as file:
+            there = file.read(4096)
+    except FileNotFoundError:
+        return False
+    except OSError as error:
+        raise SundogError(f"{path}: {error.strerror}", "run it as root") from None
+    if there.strip() != key.strip():
+        raise SundogError(f"this host has a key of another cluster: {path}",
+                          f"if that is over, put it aside: mv {path} {path}.old")
+    return True

@@ -1,0 +1,1 @@
+"""`sundog rehearse`: the decisions of core/, with a real configuration, on simulated hosts and in simulated time."""

@@ -1,0 +1,184 @@
+"""A simulated host around the real core: it carries out the core's effects, and knows when its groups served."""
+from typing import Any, Callable, Dict, Mapping, Optional, Set
+
+from sundog.core.ledger import effects, events, incarnation
+from sundog.core.ledger.frames import Body
+from sundog.core.node import Node
+from sundog.core.vote import paxos
+from sundog.rehearsal.site import Site
+
+_NEVER = float("inf")
+_SHORTEST_TICK_S, _FRAME_S, _DISK_S = 0.001, 0.0005, 0.01
+
+
+class Host:
+    """A host that is reset stays off. `serves(group, node, yes)` hears when clients gain or lose a group here."""
+
+    def __init__(self, site: Site, name: str, hosts: Mapping[str, "Host"],
+                 serves: Callable[[str, str, bool], None]) -> None:
+        self.site, self.name, self._hosts, self._serves = site, name, hosts, serves
+        self.node: Optional[Node] = None
+        self.online: Set[str] = set()
+        self.starting: Dict[str, float] = {}            # group -> when it will be online
+        self._orders: Dict[str, object] = {}            # the last one for each active group
+        self._power, self._incarnation = True, 0
+        self._stored = effects.Stored(life=name)
+        self._tick_at = self._deadline = _NEVER
+        self._carry: Dict[type, Callable[[Any], None]] = {
+            effects.Send: lambda send: self._send(send.to, send.body),
+            effects.Greet: lambda greet: self._send(greet.to, None),
+            effects.WriteDisk: lambda write: self._later(_DISK_S * site.random.random(), self._exchange, write),
+            effects.Store: self._store, effects.SetDeadline: self._set_deadline, effects.Fence: self._fence,
+            effects.Activate: self._activate, effects.Deactivate: self._deactivate, effects.Restart: self._restart,
+            effects.Leave: lambda _: self.kill_coordinator(), effects.Forget: lambda _: self.kill_coordinator()}
+
+    def start_coordinator(self) -> None:
+        if self._power and self.node is None:
+            self._incarnation = incarnation.following(self._incarnation, booted=not self._incarnation)
+            boot = events.Boot(self.name, self._incarnation, self.name)
+            self.node, self._tick_at = Node(self.site.cluster, self.name, boot, self._stored), _NEVER
+            self.happen(events.Adopted({name: "online" if name in self.online else "partial" for name in self._orders}))
+            self.look_at_network()
+            self._ping()
+
+    def kill_coordinator(self) -> None:
+        self.node = None
+
+    def power_off(self) -> None:
+        self.site.changes()
+        self.node, self._power, self._deadline, self.starting = None, False, _NEVER, {}
+        for group in sorted(self.online):
+            self._down(group)
+
+    def look_at_network(self) -> None:
+        """As the monitor does when a link changes."""
+        lost = {name: self.site.cut_off(self.name, group) for name, group in self.site.cluster.groups.items()}
+        self.happen(events.Preflight({name: "no network" for name, resource in lost.items() if resource}))
+        for name in sorted(self.online):
+            if lost[name]:
+                self._serves(name, self.name, False)
+                self.happen(events.ResourceIll(name, lost[name], "no network", events.MOVE))
+
+    def break_resource(self, group: str) -> None:
+        """The next look finds it, and a restart cures it."""
+        resource = self.site.random.choice(self.site.cluster.groups[group].resources)
+        self._serves(group, self.name, False)
+        if resource.watch.on:
+            self._method(group, resource.watch.every_s * self.site.random.random(), self.happen,
+                         events.ResourceIll(group, resource.name, "it has failed"))
+
+    def happen(self, event: events.Event) -> None:
+        node, now = self.node, self.site.now
+        if node is None:
+            return
+        for effect in node.step(now, event):
+            if type(effect) in self._carry:             # the others are for the journal and for operators
+                self._carry[type(effect)](effect)
+        at = max(node.wake_at(now), now + _SHORTEST_TICK_S)
+        if at < self._tick_at:
+            self._tick_at = at
+            self.site.later(at - now, self._tick, at)
+
+    def _tick(self, at: float) -> None:
+        if at == self._tick_at:
+            self._tick_at = _NEVER
+            self.happen(events.Tick())
+
+    def _later(self, delay_s: float, call: Callable[..., None], *arguments: Any) -> None:
+        """Unless this run of the coordinator ends before."""
+        node = self.node
+        self.site.later(delay_s, lambda: call(*arguments) if self.node is node else None)
+
+    # ---- votes and leases
+
+    def _send(self, to: str, body: Optional[Body]) -> None:
+        for link in self.site.between(self.name, to):
+            heard = events.Heard(link, self.name, self.name, self._incarnation, body)
+            self.site.later(_FRAME_S, self._hosts[to].happen, heard)
+            body = None                 # a copy on another link only shows that the link works
+
+    def _store(self, store: effects.Store) -> None:
+        self._stored = store.stored
+
+    def _exchange(self, write: effects.WriteDisk) -> None:
+        if not self.site.reaches_holder(self.name, write.holder):
+            self.happen(events.DiskAnswered(write.holder, write.request, None, "no answer"))
+            return
+        blocks = self.site.blocks.setdefault(write.holder, {})
+        if write.block is not None:
+            blocks[self.name] = paxos.merged(blocks.get(self.name), write.block)
+        self.happen(events.DiskAnswered(write.holder, write.request, tuple(blocks.values()), life=write.holder))
+
+    def _ping(self) -> None:
+        site, arbiter = self.site, self.site.cluster.arbiter
+        if arbiter is None:
+            return
+        self._later(site.cluster.timing.beat_s, self._ping)
+        if sum(site.reaches(self.name, target) for target in arbiter.targets) >= arbiter.threshold:
+            answering = {name: thing for other in self._hosts.values() if other is not self for name in other.online
+                         for thing in site.cluster.groups[name].holds if thing.startswith("address ")
+                         and all(site.reaches(node, thing.split()[1]) for node in (self.name, other.name))}
+            self.happen(events.Arbitrated(site.now, answering))
+
+    def _set_deadline(self, deadline: effects.SetDeadline) -> None:
+        self._deadline = at = _NEVER if deadline.at is None else deadline.at
+        if deadline.at is not None:
+            self.site.later(max(at - self.site.now, 0.0), lambda: self.power_off() if self._deadline == at else None)
+
+    def _fence(self, order: effects.Fence) -> None:
+        took_s, level = self.site.fencing(self.name, order.node)
+        if level is not None or self.site.cluster.recovery.fencing != "required":
+            self.site.changes(took_s)
+        done = events.FenceDone(order.node, order.boot_id, level is not None, "rehearsed",
+                                barred=level is not None and level.type == "scsi")
+        if done.ok:
+            self._later(took_s, self._hosts[order.node].power_off)
+        self._later(took_s, self.happen, done)
+
+    # ---- groups
+
+    def _activate(self, order: effects.Activate) -> None:
+        took_s = self.site.draw(self.site.times[order.group].starts)
+        self.starting[order.group] = self.site.now + took_s
+        self._method(order.group, took_s, self._up, order.group,
+                     events.Activated(order.group, order.permit.epoch, True))
+
+    def _deactivate(self, order: effects.Deactivate) -> None:
+        self._down(order.group)
+        self._method(order.group, self._stop_s(order.group), self._stopped, order)
+
+    def _restart(self, order: effects.Restart) -> None:
+        self._down(order.group)
+        took_s = self._stop_s(order.group) + self.site.draw(self.site.times[order.group].starts)
+        self.starting[order.group] = self.site.now + took_s
+        self._method(order.group, took_s, self._up, order.group,
+                     events.Restarted(order.group, order.epoch, order.resource, True),
+                     events.ResourceWell(order.group, order.resource))
+
+    def _stop_s(self, group: str) -> float:
+        return self.site.draw(self.site.times[group].stops or self.site.times[group].starts)
+
+    def _method(self, group: str, took_s: float, then: Callable[..., None], *arguments: Any) -> None:
+        """A later order for the group overtakes this one."""
+        order = self._orders[group] = object()
+        self.site.changes(0.0 if group in self.starting else took_s)
+        self.site.later(took_s, lambda: then(*arguments) if self._power and self._orders.get(group) is order else None)
+
+    def _up(self, group: str, *told: events.Event) -> None:
+        del self.starting[group]
+        self.site.changes()
+        self.online.add(group)
+        self._serves(group, self.name, True)
+        for event in told:
+            self.happen(event)
+        if self.site.cut_off(self.name, self.site.cluster.groups[group]):
+            self.look_at_network()
+
+    def _down(self, group: str) -> None:
+        self.starting.pop(group, None)
+        self.online.discard(group)
+        self._serves(group, self.name, False)
+
+    def _stopped(self, order: effects.Deactivate) -> None:
+        del self._orders[order.group]
+        self.happen(events.Deactivated(order.group, order.epoch, True))

@@ -1,0 +1,109 @@
+"""What the hosts of a rehearsal share: time, links, vote holders and fence devices, and which of them have failed.
+
+A failed part is (node, part), or (ALL, part) where it has failed for every node. Instants are simulated seconds.
+"""
+import heapq
+from functools import lru_cache
+from ipaddress import ip_address, ip_network
+from itertools import count
+from random import Random
+from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Set, Tuple
+
+from sundog.config.fields import Cidr
+from sundog.config.model import Cluster, FenceLevel, Group, LanLink, SerialLink, WitnessHolder, ZooKeeperHolder
+from sundog.config.sections import paths
+from sundog.core.ledger.frames import Block
+from sundog.incident.experience import Times
+
+ALL, POWER = "", "/power"
+#: For a start, a stop or a fencing that the chronicle does not have.
+ASSUMED_S = 5.0
+#: These fence devices are part of their host and lose power with it.
+BUILT_IN = ("ipmi", "redfish")
+
+
+class Site:
+    def __init__(self, cluster: Cluster, times: Mapping[str, Times], random: Random) -> None:
+        self.cluster, self.times, self.random = cluster, times, random
+        self.now = self.changed_at = 0.0                # the latter may lie ahead: something is known to come
+        self.timed = False                              # methods take no time while the cluster is set up
+        self.failed: Set[Tuple[str, str]] = set()
+        self.blocks: Dict[str, Dict[str, Block]] = {}   # by holder and writer
+        self.links = {node: links_of(cluster, node) for node in cluster.nodes}
+        self.networks = networks_of(cluster)
+        self._due: List[Tuple[float, int, Callable[..., None], Tuple[Any, ...]]] = []
+        self._order = count()
+
+    def later(self, delay_s: float, call: Callable[..., None], *arguments: Any) -> None:
+        heapq.heappush(self._due, (self.now + delay_s, next(self._order), call, arguments))
+
+    def run(self, for_s: float) -> None:
+        until = self.now + for_s
+        while self._due and self._due[0][0] <= until:
+            self.now, _, call, arguments = heapq.heappop(self._due)
+            call(*arguments)
+        self.now = until
+
+    def changes(self, in_s: float = 0.0) -> None:
+        self.changed_at = max(self.changed_at, self.now + in_s)
+
+    def draw(self, samples: Sequence[float]) -> float:
+        return 0.001 if not self.timed else self.random.choice(samples) if samples else ASSUMED_S
+
+    def works(self, node: str, part: str) -> bool:
+        return (ALL, part) not in self.failed and (node, part) not in self.failed
+
+    def between(self, one: str, other: str) -> List[str]:
+        return [link for link in self.links[one]
+                if link in self.links[other] and self.works(one, link) and self.works(other, link)]
+
+    def reaches(self, node: str, address: str) -> bool:
+        """An address outside all known networks is taken to be routed over any of them."""
+        inside = [name for name, network in self.networks.items() if _inside(address, network)]
+        return self.works(node, address) and any(self.works(node, name) for name in inside or self.networks)
+
+    def reaches_holder(self, node: str, name: str) -> bool:
+        holder = self.cluster.holders.get(name)
+        servers = [holder.address] if isinstance(holder, WitnessHolder) else []
+        if isinstance(holder, ZooKeeperHolder):
+            servers = [server.rpartition(":")[0].strip("[]") for server in holder.servers]
+        return self.works(node, name) and (not servers or any(self.reaches(node, one) for one in servers))
+
+    def cut_off(self, node: str, group: Group) -> str:
+        """The resource of the group whose address no client reaches on this node; empty: there is none."""
+        lost = [network for name, network in self.networks.items() if not self.works(node, name)]
+        return next((one.name for network in lost for one in group.resources for word in one.words
+                     if isinstance(word, Cidr) and _inside(word.address, network)), "")
+
+    def fencing(self, asker: str, node: str) -> Tuple[float, Optional[FenceLevel]]:
+        """How long the node's devices take, and the one that succeeds. No operator confirms anything."""
+        levels, took_s = [level for level in self.cluster.fence.get(node, ()) if level.type != "manual"], 0.0
+        for level in levels:
+            dark = level.type in BUILT_IN and not self.works(node, POWER)
+            address = str(getattr(level.params, "address", ""))
+            lost = any(_inside(address, net) and not self.works(asker, name) for name, net in self.networks.items())
+            if not dark and not lost:
+                # A measured fencing includes its delay.
+                measured = [max(one - level.delay_s, 0.0) for times in self.times.values() for one in times.fencings]
+                return took_s + level.delay_s + min(self.draw(measured), level.timeout_s), level
+            took_s += level.delay_s + level.timeout_s
+        return took_s, None
+
+
+def links_of(cluster: Cluster, node: str) -> List[str]:
+    """Those that carry frames."""
+    return [*paths.seats(cluster, node),
+            *(name for name, link in cluster.links.items() if isinstance(link, SerialLink) and node in link.devices)]
+
+
+def networks_of(cluster: Cluster) -> Dict[str, str]:
+    return {**{name: link.network for name, link in cluster.links.items() if isinstance(link, LanLink)},
+            **cluster.networks}
+
+
+@lru_cache(maxsize=None)
+def _inside(address: str, network: str) -> bool:
+    try:
+        return ip_address(address) in ip_network(network)
+    except ValueError:                  # a host name, or no address
+        return False

@@ -1,0 +1,99 @@
+"""One trial: a healthy cluster, a fault or two that are not repaired, and how long each group is away."""
+from random import Random
+from typing import Dict, Mapping, Optional, Sequence, Set
+
+from sundog.config.model import Cluster
+from sundog.core.ledger.events import Requested
+from sundog.incident.experience import Times
+from sundog.rehearsal.faults import COORDINATOR, HOST, RESOURCE, Fault
+from sundog.rehearsal.host import Host
+from sundog.rehearsal.site import Site
+
+#: In timeouts. Every lease that a fault ends has ended after the first; no decision takes as long as the second.
+_CALM, _HOPELESS = 2.0, 10.0
+#: SMF has a dead coordinator back within this span, in seconds.
+_RESTART_S = (0.2, 0.8)
+_LONGEST_S = 7200.0
+
+
+class Trial:
+    """`doubled`: the groups that served on two hosts at once."""
+
+    def __init__(self, cluster: Cluster, times: Mapping[str, Times], random: Random) -> None:
+        self._site, self._timeout_s = Site(cluster, times, random), cluster.timing.timeout_s
+        self._hosts: Dict[str, Host] = {}
+        self._hosts.update((name, Host(self._site, name, self._hosts, self._serves)) for name in cluster.nodes)
+        self._serving: Dict[str, Set[str]] = {name: set() for name in cluster.groups}
+        self._lost_at = dict.fromkeys(cluster.groups, 0.0)
+        self._away_s = dict.fromkeys(cluster.groups, 0.0)
+        self.doubled: Set[str] = set()
+
+    def play(self, faults: Sequence[Fault]) -> Dict[str, Optional[float]]:
+        """Seconds away, for each group that ran before the faults; None: it has not come back."""
+        site = self._site
+        self._set_up()
+        ran = [name for name in self._serving if name not in self._lost_at]
+        self._lost_at, self._away_s, site.timed = {}, dict.fromkeys(self._serving, 0.0), True
+        for fault in faults:
+            self._inject(fault)
+            site.run(site.random.uniform(0, _CALM * self._timeout_s))
+        while site.now < _LONGEST_S and not self._is_decided():
+            site.run(self._timeout_s / 2)
+        back_at = self._starting()
+        return {name: self._away_s[name] if name not in self._lost_at else None if name not in back_at
+                else self._away_s[name] + back_at[name] - self._lost_at[name] for name in ran}
+
+    def _set_up(self) -> None:
+        site, beat_s = self._site, self._site.cluster.timing.beat_s
+        for host in self._hosts.values():
+            site.later(site.random.uniform(0, beat_s), host.start_coordinator)
+        site.run(beat_s)
+        for name, group in site.cluster.groups.items():
+            if group.rules.start == "manual":
+                host.happen(Requested(name, "online", name))
+        while self._lost_at and not self._is_quiet(_HOPELESS):
+            site.run(beat_s)
+        site.run(site.random.uniform(3 * beat_s, 5 * beat_s))
+
+    def _inject(self, fault: Fault) -> None:
+        site = self._site
+        site.changes()
+        if fault.kind == COORDINATOR:
+            self._hosts[fault.node].kill_coordinator()
+            site.later(site.random.uniform(*_RESTART_S), self._hosts[fault.node].start_coordinator)
+        elif fault.kind == RESOURCE:
+            for node in sorted(self._serving[fault.part]):
+                self._hosts[node].break_resource(fault.part)
+        else:
+            site.failed.add((fault.node, fault.part))
+            if fault.kind == HOST:
+                self._hosts[fault.node].power_off()
+            for host in self._hosts.values():
+                host.look_at_network()
+
+    def _is_decided(self) -> bool:
+        """A start that nothing else waits for is not played to its end, which is known."""
+        starting = self._starting()
+        if self._lost_at.keys() <= starting.keys():
+            return self._is_quiet(_CALM)
+        return not starting and self._is_quiet(_HOPELESS)
+
+    def _is_quiet(self, timeouts: float) -> bool:
+        return self._site.now >= self._site.changed_at + timeouts * self._timeout_s
+
+    def _starting(self) -> Dict[str, float]:
+        groups = self._site.cluster.groups
+        return {name: at for host in self._hosts.values() for name, at in host.starting.items()
+                if not self._site.cut_off(host.name, groups[name])}
+
+    def _serves(self, group: str, node: str, yes: bool) -> None:
+        nodes, now = self._serving[group], self._site.now
+        if yes:
+            nodes.add(node)
+            self._away_s[group] += now - self._lost_at.pop(group, now)
+        else:
+            nodes.discard(node)
+        if not nodes:
+            self._lost_at.setdefault(group, now)
+        elif len(nodes) > 1:
+            self.doubled.add(group)

@@ -1,0 +1,144 @@
+"""Another host that plays along: `sundog trial --serve` there, by ssh. Requests and answers are lines of JSON.
+
+It takes away what it has made when the connection ends, whatever ended it.
+"""
+import contextlib
+import json
+import os
+import queue
+import select
+import shlex
+import signal
+import subprocess
+import threading
+from typing import Any, Callable, Dict, List, Optional, Tuple
+
+from sundog.errors import SundogError
+from sundog.solaris.run import Done
+from sundog.trial.course import Log
+from sundog.trial.made import TrialFailed
+from sundog.trial.player import CLEAN, Player
+from sundog.trial.record import Ended, Recorder
+
+COMMAND = ("/usr/sbin/sundog", "trial", "--serve")
+LOOK_S = 0.1
+END = "end"
+
+
+class Far:
+    """`ended`: has the operator ended the trial here? What runs there is killed then, too."""
+
+    def __init__(self, host: str, ssh: str, ended: Callable[[], bool], log: Log) -> None:
+        self.host, self.name, self.ssh, self.ended, self.log = host, host, ssh, ended, log
+        self.heard = b""
+        self.told_end = False
+        # Control-C at the terminal is for all that runs there: ssh leaves it to us if it begins with that ignored.
+        before = signal.signal(signal.SIGINT, signal.SIG_IGN)
+        try:
+            self.process = subprocess.Popen([*shlex.split(ssh), host, *COMMAND], stdin=subprocess.PIPE,
+                                            stdout=subprocess.PIPE)
+        except OSError as error:
+            raise TrialFailed(f"{ssh} cannot be run: {error.strerror}", "name the command: --ssh COMMAND") from None
+        finally:
+            signal.signal(signal.SIGINT, before)
+        try:
+            self.name = str(self.do("facts")["name"])
+        except TrialFailed:
+            self.close()
+            raise
+
+    def do(self, name: str, **given: Any) -> Any:
+        """Raises Ended, TrialFailed."""
+        self.say({"do": name, "given": given})
+        answer = json.loads(self.line())
+        self.log += [(self.name, Done(tuple(done[0]), *done[1:])) for done in answer["commands"]]
+        if answer.get("ended") or self.ended():
+            raise Ended
+        if "error" in answer:
+            raise TrialFailed(f"{self.host}: {answer['error']}", answer["remedy"], answer["said"])
+        return answer["answer"]
+
+    def say(self, request: Dict[str, Any]) -> None:
+        assert self.process.stdin is not None
+        try:
+            self.process.stdin.write(json.dumps(request).encode() + b"\n")
+            self.process.stdin.flush()
+        except OSError:
+            raise self.lost() from None
+
+    def line(self) -> bytes:
+        assert self.process.stdout is not None
+        while b"\n" not in self.heard:
+            if self.ended() and not self.told_end:
+                self.told_end = True
+                self.say({"do": END})
+            if not select.select([self.process.stdout], [], [], LOOK_S)[0]:
+                continue
+            part = os.read(self.process.stdout.fileno(), 1 << 20)
+            if not part:
+                raise self.lost()
+            self.heard += part
+        line, _, self.heard = self.heard.partition(b"\n")
+        return line
+
+    def lost(self) -> TrialFailed:
+        return TrialFailed(f"{self.host} does not answer, or no more",
+                           f"'{self.ssh} {self.host} {COMMAND[0]} --version' must work, as root there; '{CLEAN}' "
+                           "there takes away what may be left")
+
+    def close(self) -> None:
+        """It ends when it has taken away what it has made."""
+        assert self.process.stdin is not None
+        with contextlib.suppress(OSError):
+            self.process.stdin.close()
+        self.process.wait()
+
+
+class Served:
+    """The other end: does what it is asked for, one after the other."""
+
+    def __init__(self, run: Recorder, player: Player) -> None:
+        self.run, self.player = run, player
+        self.requests: "queue.Queue[Optional[Dict[str, Any]]]" = queue.Queue()
+
+    def serve(self, source: int, target: int) -> None:
+        """Until the connection ends; then nothing of the trial is left."""
+        threading.Thread(target=self.listen, args=(source,), daemon=True).start()
+        try:
+            for request in iter(self.requests.get, None):
+                if request["do"] == "clean":
+                    self.run.finish()
+                answer, commands = self.answer(request)
+                text = json.dumps({**answer, "commands": commands}).encode() + b"\n"
+                while text:
+                    text = text[os.write(target, text):]
+        except OSError:
+            pass                        # nobody listens any more
+        finally:
+            self.run.finish()
+            if self.player.begun:
+                self.player.do("clean")
+            self.player.made.close()
+
+    def listen(self, source: int) -> None:
+        heard = b""
+        while part := os.read(source, 1 << 20):
+            *lines, heard = (heard + part).split(b"\n")
+            for request in map(json.loads, lines):
+                if request["do"] == END:
+                    self.run.end()
+                else:
+                    self.requests.put(request)
+        self.run.end()
+        self.requests.put(None)
+
+    def answer(self, request: Dict[str, Any]) -> Tuple[Dict[str, Any], List[Done]]:
+        try:
+            answer = {"answer": self.player.do(request["do"], **request["given"])}
+        except Ended:
+            answer = {"ended": True}
+        except SundogError as error:
+            answer = {"error": error.what, "remedy": error.remedy, "said": error.said}
+        except OSError as error:
+            answer = {"error": str(error), "remedy": "", "said": None}
+        return answer, self.run.take()

@@ -1,0 +1,82 @@
+"""Puts stable stand-ins in the place of names and addresses: the same one for the same, all through a report."""
+import re
+import socket
+from typing import Collection, Dict, Iterable, Match, Pattern
+
+#: Words that are the same on every host.
+KNOWN = frozenset(("root", "global", "rpool", "lo0", "localhost", "nobody", "daemon"))
+#: Networks within a host, and those that a trial makes.
+OPEN = ("127.", "0.0.0.0", "255.", "192.0.2.", "198.51.100.", "203.0.113.")
+#: Whose name tells nothing about who uses them.
+PUBLIC = ("pkg.omnios.org", "pkg.openindiana.org", "pkg.oracle.com", "illumos.org", "support.oracle.com")
+
+_HEX = "[0-9a-fA-F]"
+_URL = re.compile(r"\b([a-z][a-z+]*)://([^\s/'\"]+)([^\s'\")]*)")
+
+
+def _both(pattern: str) -> Pattern[str]:
+    """With plain colons, and with escaped ones between plain ones, as ipadm -p prints fields."""
+    plain, escaped = pattern.replace(";", ":"), pattern.replace(";", r"\\:")
+    return re.compile(rf"(?<![\w:\\]){plain}(?![\w:])|(?<![\w\\]){escaped}(?!\w|\\:)")
+
+
+_MAC = _both(rf"{_HEX}{{1,2}}(?:;{_HEX}{{1,2}}){{5}}")
+_IPV6 = _both(rf"(?:{_HEX}{{0,4}};){{2,7}}(?:{_HEX}{{1,4}}|\d+\.\d+\.\d+\.\d+)?")
+#: Not a release: 11.4.42.111.0 has one number more.
+_IPV4 = re.compile(r"(?<![\w.])\d{1,3}(?:\.\d{1,3}){3}(?!\w|\.\d)")
+_UUID = re.compile(rf"\b{_HEX}{{8}}(?:-{_HEX}{{4}}){{3}}-{_HEX}{{12}}\b")
+_WWN = re.compile(r"\bc\d+t[0-9A-F]{16,}d\d+")
+_HOSTID = re.compile(rf"\b(hostid[=: ]+(?:0x)?)({_HEX}+)")
+_HOME = re.compile(r"(/home/)([^/\s'\",:]+)")
+
+
+class StandIns:
+    def __init__(self, published: Collection[str] = ()) -> None:
+        """`published`: what the operator has asked to leave as it is."""
+        self.published = frozenset(published)
+        self.names: Dict[str, str] = {}
+        self.counts: Dict[str, int] = {}
+
+    def learn(self, kind: str, names: Iterable[str]) -> None:
+        """Names of this kind are no longer told."""
+        for name in names:
+            if name and name not in KNOWN and name not in self.published:
+                self.of(kind, name)
+
+    def of(self, kind: str, name: str) -> str:
+        if name in self.published:
+            return name
+        if name not in self.names:
+            self.counts[kind] = self.counts.get(kind, 0) + 1
+            self.names[name] = f"{kind}-{self.counts[kind]}"
+        return self.names[name]
+
+    def text(self, text: str) -> str:
+        """What may be told of a text."""
+        text = _URL.sub(self._url, text)
+        for kind, pattern in (("uuid", _UUID), ("mac", _MAC), ("disk", _WWN)):
+            text = pattern.sub(lambda found, kind=kind: self.of(kind, found[0]), text)      # type: ignore[misc]
+        text = _IPV6.sub(self._address, _IPV4.sub(self._address, text))
+        text = _HOSTID.sub(lambda found: found[1] + self.of("hostid", found[2]), text)
+        text = _HOME.sub(lambda found: found[1] + self.of("user", found[2]), text)
+        own = [name for name, other in self.names.items()
+               if re.match(r"(host|zone|pool|link|user|domain|group)-\d+$", other)]
+        if own:
+            words = "|".join(map(re.escape, sorted(own, key=len, reverse=True)))
+            text = re.sub(rf"(?<![\w-])(?:{words})(?![\w-])", lambda found: self.names[found[0]], text)
+        return text
+
+    def _address(self, found: Match[str]) -> str:
+        plain = found[0].replace("\\", "")
+        family = socket.AF_INET6 if ":" in plain else socket.AF_INET
+        try:
+            socket.inet_pton(family, plain)
+        except OSError:                                 # a time of day, a row of empty fields
+            return found[0]
+        return found[0] if plain.startswith(OPEN) or plain in ("::", "::1") else self.of("address", plain)
+
+    def _url(self, found: Match[str]) -> str:
+        """A path may have a key in it, and so may what stands before the name of the host."""
+        if found[2] in PUBLIC:
+            return found[0]
+        return f"{found[1]}://{self.of('server', found[2])}{'/…' if len(found[3]) > 1 else found[3]}"

@@ -1,0 +1,72 @@
+"""`sundog cluster stop` and `start` against a coordinator that listens on a real socket."""
+import json
+from typing import Any, Dict
+
+import pytest
+
+from sundog.cli.parts.wait import GIVEN_UP
+from unit.cli.test_commands import Sundog, coordinator, leads_to, sundog  # noqa: F401
+from unit.coordinator import Coordinator, group, status
+
+TWO = {"web": group(), "db": group(owner="n2"), "old": group(state="offline", wanted="offline")}
+
+
+def becomes(coordinator: Coordinator, **groups: Dict[str, Any]) -> None:                    # noqa: F811
+    """Each group changes by itself."""
+    def follow(request: Dict[str, Any]) -> None:
+        with coordinator.changed:
+            for name, changes in groups.items():
+                now = coordinator.status["groups"]
+                coordinator.status = status(**{**now, name: {**now[name], **changes}})
+                coordinator.changes.append(coordinator.status)
+            coordinator.changed.notify_all()
+    coordinator.on_request = follow
+
+
+def test_stop_says_which_groups_stop_where_and_waits_for_them(
+        coordinator: Coordinator, sundog: Sundog) -> None:                                  # noqa: F811
+    coordinator.status = status(**TWO)
+    off = {"state": "offline", "wanted": "stopped"}
+    becomes(coordinator, web=off, db=off)
+    code, out, err = sundog("cluster", "stop", "--yes")
+    assert (code, err) == (0, "")
+    lines = out.splitlines()
+    assert lines[0].startswith("cluster shop: stops web on n1, db on n2; nothing starts until 'sundog cluster start'")
+    assert lines[1].startswith("web is offline, after") and lines[-1].startswith("the cluster is stopped, after")
+    assert {"op": "request", "request": "stop-cluster", "group": "", "node": ""} in coordinator.asked
+
+
+def test_a_group_that_somebody_uses_is_named_and_the_others_stop(
+        coordinator: Coordinator, sundog: Sundog) -> None:                                  # noqa: F811
+    coordinator.status = status(**TWO)
+    becomes(coordinator, web={"why": GIVEN_UP + "process 312 (sh) of ann sits in /tank"},
+            db={"state": "offline", "wanted": "stopped"})
+    code, out, _ = sundog("cluster", "stop", "--json")
+    answer = json.loads(out)
+    assert code == 1 and "process 312 (sh) of ann" in answer["error"] and "stop --anyway" in answer["remedy"]
+    assert [answer["groups"][name]["ok"] for name in ("web", "db")] == [False, True]
+
+
+def test_start_brings_back_what_was_stopped_and_names_the_hosts_that_are_away(
+        coordinator: Coordinator, sundog: Sundog) -> None:                                  # noqa: F811
+    coordinator.status = status(**{**TWO, "web": group(state="offline", wanted="stopped")})
+    becomes(coordinator, web={"state": "online", "wanted": "online", "epoch": 5})
+    code, out, _ = sundog("cluster", "start")
+    assert code == 0 and out.startswith("cluster shop: starts web\nnot in the cluster: n3; ")
+    assert "web is online on n1, after" in out
+
+
+@pytest.mark.parametrize("answer, done", [("n", False), ("y", True)])
+def test_at_a_terminal_it_asks(coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch,  # noqa: F811
+                               answer: str, done: bool) -> None:
+    coordinator.status = status(web=group(state="offline", wanted="stopped"))
+    monkeypatch.setattr("sys.stdin.isatty", lambda: True, raising=False)
+    monkeypatch.setattr("click.confirm", lambda text, err: answer == "y")
+    assert sundog("cluster", "stop")[0] == (0 if done else 1)
+    assert any(one.get("request") == "stop-cluster" for one in coordinator.asked) == done
+
+
+def test_a_leader_of_an_earlier_version_is_said_to_be_one(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
+    coordinator.on_request = lambda request: {"ok": False, "error": "there is no group ", "remedy": ""}
+    code, _, err = sundog("cluster", "stop", "--yes")
+    assert code == 1 and "earlier version" in err and "sundog group offline GROUP" in err

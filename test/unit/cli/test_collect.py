@@ -1,0 +1,81 @@
+"""`sundog collect`: what is in the archive, and that no secret is."""
+import json
+import os
+import tarfile
+
+import pytest
+
+from sundog.cli import collect
+from sundog.cli.parts import hidden
+from unit.cli.test_commands import coordinator, sundog  # noqa: F401 (fixtures)
+from unit.two_nodes import TWO
+
+
+@pytest.mark.parametrize(("text", "told"), [
+    ("start: /opt/db --password hunter2 --port 1", "start: /opt/db --password (removed) --port 1"),
+    ("PGPASSWORD=hunter2 psql", "PGPASSWORD=(removed) psql"),
+    ("password: 'two words'\nuser: ann", "password: (removed)\nuser: ann"),
+    ("http://ann:hunter2@10.0.0.9/x", "http://ann:(removed)@10.0.0.9/x"),
+    (r'{"text":"said {\"token\": \"hunter2\"}"}', r'{"text":"said {\"token\": (removed)}"}'),
+    ("Authorization: Basic YW5uOng=", "Authorization: (removed)"), ("community=public, x", "community=(removed), x"),
+    (r"start=/opt/db\ --password\ hunter2\ --port\ 1", r"start=/opt/db\ --password\ (removed) --port\ 1"),
+    (r"--token\ \'two\ words\'\ x", r"--token\ (removed)\ x"),
+    (r"-H\ \"Authorization:\ Bearer\ abc\"", r"-H\ \"Authorization:\ (removed)\""),
+    ("curl -u ann:hunter2 http://x/", "curl -u ann:(removed) http://x/"),
+    (r"curl\ -u\ ann:hunter2\ http://x/", r"curl\ -u\ ann:(removed)\ http://x/"),
+    ("-----BEGIN RSA PRIVATE KEY-----\nabc\n-----END RSA PRIVATE KEY-----\nnext", "(removed)\nnext")])
+def test_a_secret_is_known_by_what_stands_before_it(text, told):
+    assert hidden.without(text) == told
+
+
+@pytest.mark.parametrize("text", [
+    "password_file: /etc/sundog/bmc", "secrets: {token: /etc/sundog/token}", "PASSWORD=$PW",
+    "the password is wrong: try again",
+    "http://10.0.0.9:80/x", "--password-file /etc/x"])
+def test_what_is_none_stays(text):
+    assert hidden.without(text) == text
+
+
+@pytest.fixture
+def host(tmp_path, monkeypatch):
+    for name in ("ETC", "VAR", "LOGS"):
+        monkeypatch.setattr(collect, name, str(tmp_path / name))
+        (tmp_path / name).mkdir()
+    monkeypatch.chdir(tmp_path)
+    key = tmp_path / "ETC/key"
+    key.write_text("0123456789abcdef\n")
+    key.chmod(0o600)
+    elsewhere = tmp_path / "bmc"
+    elsewhere.write_text("hunter2\n")
+    elsewhere.chmod(0o600)
+    (tmp_path / "ETC/cluster.yaml").write_text(TWO + f"# x: {elsewhere}\n")
+    (tmp_path / "VAR/journal").write_text('{"text":"n1 at 10.0.0.1 was asked with hunter2 and 0123456789abcdef"}\n')
+    (tmp_path / "LOGS/system-sundog-coordinator:default.log").write_text("x" * (300 << 10) + "\nthe end\n")
+    return tmp_path
+
+
+def files(path):
+    with tarfile.open(path) as archive:
+        return {one.name.partition("/")[2]: archive.extractfile(one).read().decode() for one in archive.getmembers()}
+
+
+def test_one_archive_has_what_a_helper_asks_first_and_no_secret(host, coordinator, sundog):    # noqa: F811
+    code, out, _ = sundog("collect", "--json")
+    told = json.loads(out)
+    assert code == 0 and told["ok"] and oct(os.stat(told["file"]).st_mode)[-3:] == "600"
+    found = files(told["file"])
+    assert set(found) > {"about.txt", "cluster.yaml", "journal", "status.txt", "status.json", "services.txt",
+                         "check.txt"}
+    assert "leader n1" in found["status.txt"] and "was asked with (removed) and (removed)" in found["journal"]
+    log = found["log/system-sundog-coordinator:default.log"]
+    assert log.endswith("the end\n") and len(log) == 256 << 10
+    assert "hunter2" not in "".join(found.values()) and "key" not in found
+
+
+def test_it_works_without_a_coordinator_and_says_what_is_missing(host, sundog):    # noqa: F811
+    code, out, _ = sundog("collect", "--output", "x.tar.gz", "--anonymous")
+    assert code == 0 and "status.txt is not to be had: no coordinator runs on this host" in out
+    found = files("x.tar.gz")
+    assert "host-2 at address-" in found["journal"] and "n1:" not in found["cluster.yaml"]
+    code, _, err = sundog("collect", "--output", "x.tar.gz")
+    assert code == 1 and "x.tar.gz: File exists" in err

@@ -1,0 +1,90 @@
+"""Suspending, draining and resuming, as an operator types it."""
+import asyncio
+import json
+import threading
+import time
+from types import SimpleNamespace
+from typing import Any, List
+
+import pytest
+
+from sundog.control.asker import asker
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.upkeep import Upkeep
+from sundog.daemon import ends
+from sundog.errors import NotPermitted
+from unit.cli.test_commands import Sundog, coordinator, sundog  # noqa: F401  (fixtures)
+from unit.coordinator import Coordinator, group, status
+
+
+def asked(coordinator: Coordinator) -> Any:  # noqa: F811
+    return next(one for one in coordinator.asked if one["op"] == "maintain")
+
+
+def test_a_suspension_has_an_end_a_reason_and_an_author(
+        coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
+    code, out, err = sundog("suspend", "--for", "4h", "--reason", " new\tswitches ", "--fail-over", "--json")
+    assert (code, json.loads(out)["ok"]) == (0, True), err
+    one = asked(coordinator)
+    assert (one["request"], one["for_s"], one["reason"], one["fail_over"]) == ("suspend", 14400, "new switches", True)
+    assert coordinator.by == asker()
+
+
+@pytest.mark.parametrize("words, said", [
+    (("suspend", "--reason", "x"), "--for"), (("suspend", "--for", "4h"), "--reason"),
+    (("group", "suspend", "web", "--for", "4", "--reason", "x"), "--for"),
+    (("group", "suspend", "web", "--for", "500d", "--reason", "x"), "from one second to a year"),
+    (("node", "drain", "n1", "--reason", " "), "say why")])
+def test_what_is_missing_is_named(
+        coordinator: Coordinator, sundog: Sundog, words: List[str], said: str) -> None:  # noqa: F811
+    code, _, err = sundog(*words)
+    assert code == 2 and said in err and not coordinator.asked
+
+
+def test_draining_waits_until_the_node_is_empty(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
+    def moves(request: Any) -> None:
+        coordinator.becomes(state="offline")
+        threading.Timer(0.3, lambda: coordinator.becomes(state="online", owner="n2")).start()
+    coordinator.on_request = moves
+    code, out, err = sundog("node", "drain", "n1", "--reason", "patching")
+    assert coordinator.status["groups"]["web"]["owner"] == "n2"
+    assert code == 0 and out.startswith("n1 is empty, after "), err
+    assert (asked(coordinator)["node"], asked(coordinator)["for_s"]) == ("n1", 0)
+
+
+def test_draining_tells_what_stays_and_why(
+        coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: F811
+    monkeypatch.setattr("sundog.cli.parts.maintenance.QUIET_S", 0.1)
+    coordinator.explained["candidates"] += [{"node": "n2", "verdict": "no pool tank"}]
+    code, _, err = sundog("node", "drain", "n1", "--reason", "patching")
+    assert code == 1 and "no other host has web (n2: no pool tank)" in err and "sundog group offline GROUP" in err
+
+
+def test_every_status_tells_of_it(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
+    coordinator.status = status(web=group())
+    coordinator.status["maintenance"] = [
+        {"what": "node n1", "done": "drained", "reason": "patching", "by": "ann on n1", "since": 1000, "until": None},
+        {"what": "the cluster", "done": "suspended", "reason": "switches", "by": "bob", "since": 1000, "until": 2000}]
+    out = " ".join(sundog("status")[1].split())
+    assert "node n1 is drained until it is resumed, since 1970-01-01" in out and "patching (ann on n1)" in out
+    assert "the cluster is suspended until 1970-01-01" in out and ": switches (bob)" in out
+
+
+def test_the_leader_ends_what_is_over_by_its_clock_and_nothing_else() -> None:
+    asked: List[Any] = []
+
+    async def request(*what: Any) -> None:
+        asked.append(what)
+        raise NotPermitted("nobody leads", "wait")
+    now = int(time.time())
+    entries = {"node n1": Upkeep("a", "b", 1, now - 1), "group web": Upkeep("a", "b", 1, now - 2),
+               "": Upkeep("a", "b", 1, now + 99), "node n2": Upkeep("a", "b", 1)}
+    node = SimpleNamespace(ledger=Ledger(upkeep=entries), leader="n2")
+    daemon: Any = SimpleNamespace(name="n1", node=node, request=request, begin=asyncio.run)
+    looks = ends.Ends(daemon)
+    looks.look(100.0)
+    assert asked == []
+    node.leader = "n1"
+    looks.look(101.0)
+    looks.look(102.0)
+    assert asked == [("resume", "", "n1", str(now - 1)), ("resume", "web", "", str(now - 2))]

@@ -1,0 +1,55 @@
+"""`sundog monitor`: what is asked of the groups, and one question asked now."""
+import json
+from pathlib import Path
+from typing import Tuple
+
+import pytest
+
+from sundog.cli.here.lacks import type_objections
+from sundog.cli.main import run
+from sundog.cli.parts import show
+from sundog.config.load import examine
+from sundog.resource import parameters
+from unit.talkers import answers, page, server
+from unit.two_nodes import TWO
+
+TEXT = TWO + """groups:
+  web:
+    nodes: [n1, n2]
+    resources: {db: {type: exec, start: /opt/db}}
+    monitors: {shop-page: {type: http, url: "http://127.0.0.1:%d/"}}
+"""
+
+
+def sundog(capsys: pytest.CaptureFixture[str], *args: str) -> Tuple[int, str, str]:
+    code = run([*args])
+    said = capsys.readouterr()
+    return code, said.out, said.err
+
+
+def test_a_monitor_is_tried_from_a_file_that_nobody_has_applied(
+        tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    file = tmp_path / "new.yaml"
+    with server(answers(page(b""))) as port:
+        file.write_text(TEXT % port)
+        code, out, _ = sundog(capsys, "monitor", "test", "shop-page", "--file", str(file))
+        assert code == 0 and out.startswith("web.shop-page: good after ") and out.endswith(" s: status 200 OK\n")
+    code, out, _ = sundog(capsys, "monitor", "test", "web.shop-page", "--file", str(file), "--json")
+    told = json.loads(out)
+    assert (code, told["ok"], told["state"]) == (1, False, "bad") and "nobody listens" in told["said"]
+    code, _, err = sundog(capsys, "monitor", "test", "shop-pgae", "--file", str(file))
+    assert code == 2 and "did you mean 'shop-page'" in err
+
+
+def test_the_status_names_a_bad_answer_beside_the_resources() -> None:
+    group = {"state": "online", "resources": {"db": "online"},
+             "monitors": {"page": {"state": "bad", "said": "status 503"}, "mail": {"state": "good", "said": ""}}}
+    assert show.resources(group) == "1/1 (page says: status 503)"
+
+
+def test_a_check_of_the_host_names_a_password_that_a_monitor_has_not_got_here() -> None:
+    login = "/\", user: shop, password_file: /no/such/file}}"
+    reading = examine((TEXT % 80).replace('/"}}', login), name="c.yaml", types=parameters(), fetch=lambda name: "")
+    assert reading.cluster is not None, reading.problems
+    said = type_objections(reading.cluster, "n1")
+    assert [text[:46] for text in said if "monitor" in text] == ["monitor shop-page: password file /no/such/file"]

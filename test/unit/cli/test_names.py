@@ -1,0 +1,34 @@
+"""The TAB key: click's own completion, with names from the coordinator."""
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from unit.cli.test_commands import coordinator  # noqa: F401 (a fixture)
+from unit.coordinator import group, status
+
+TOP = Path(__file__).parents[3]
+
+
+@pytest.mark.parametrize(("words", "expected"), [
+    ("group move w", ["web", "wiki"]), ("group move web --node n", ["n1", "n2", "n3"]), ("timeline d", ["db"]),
+    ("log --group wi", ["wiki"]), ("fence off n", ["n1", "n2", "n3"]), ("exp", ["explain", "export"])])
+def test_names_are_completed(coordinator, words, expected):    # noqa: F811
+    coordinator.status = status(web=group(), wiki=group(), db=group())
+    line = f"sundog --control {coordinator.path} {words}"
+    done = subprocess.run([sys.executable, "-m", "sundog.cli.main"], capture_output=True, text=True, check=False, env={
+        **os.environ, "PYTHONPATH": str(TOP / "lib"), "_SUNDOG_COMPLETE": "bash_complete", "COMP_WORDS": line,
+        "COMP_CWORD": str(len(line.split()) - 1)})
+    assert [one.partition(",")[2] for one in done.stdout.splitlines()] == expected, done.stderr
+
+
+def test_bash_takes_what_the_package_delivers(tmp_path):
+    command = tmp_path / "sundog"
+    command.write_text(f'#!/bin/sh\nexec {sys.executable} -m sundog.cli.main "$@"\n')
+    command.chmod(0o755)
+    done = subprocess.run(["bash", "-c", f". {TOP}/pkg/completion/sundog && complete -p sundog"], capture_output=True,
+                          text=True, check=False, env={"PATH": f"{tmp_path}:{os.environ['PATH']}",
+                                                       "PYTHONPATH": str(TOP / "lib")})
+    assert "_sundog_completion sundog" in done.stdout, done.stderr

@@ -1,0 +1,66 @@
+"""What a command says of its present step, and when the operator does not wait for it."""
+import io
+import sys
+import time
+
+import pytest
+
+from sundog.cli.group import goes_on
+from sundog.cli.parts.progress import CLEAR, Progress
+from sundog.cli.parts.session import Failed
+from sundog.control.client import Control
+from unit.cli.test_commands import coordinator, group, sundog  # noqa: F401 (fixtures)
+
+
+class Terminal(io.StringIO):
+    def isatty(self):
+        return True
+
+
+def test_a_step_is_shown_after_a_second_and_taken_away(monkeypatch):
+    said = Terminal()
+    monkeypatch.setattr(sys, "stderr", said)
+    with Progress() as progress:
+        progress.step("quick")
+        assert said.getvalue() == ""
+    with Progress(0) as progress:
+        progress.step("web is stopping on n1: \x1b[2J zone web1 shuts down " + "x" * 200)
+    text = said.getvalue()
+    assert text.startswith(f"{CLEAR}web is stopping on n1:  [2J zone") and text.endswith(f"… (0 s){CLEAR}")
+    assert len(text) < 80 + 2 * len(CLEAR)
+    monkeypatch.setattr(sys, "stderr", io.StringIO())
+    with Progress(0) as progress:
+        progress.step("x")
+    assert sys.stderr.getvalue() == ""
+
+
+def test_who_waits_for_a_group_sees_its_present_step(coordinator, sundog, monkeypatch):    # noqa: F811
+    said = Terminal()
+    monkeypatch.setattr(sys, "stderr", said)
+    monkeypatch.setattr("sundog.cli.parts.progress.AFTER_S", 0.0)
+    monkeypatch.setattr(Progress.__init__, "__defaults__", (0.0,))
+
+    def moves(request):
+        coordinator.becomes(state="stopping", doing="stopping", waits_for="zone web1 shuts down", epoch=5)
+        time.sleep(0.1)
+    coordinator.on_request = moves
+    assert sundog("group", "move", "web", "--timeout", "500ms")[0] == 4
+    assert "web is stopping on n1: zone web1 shuts down" in said.getvalue()
+
+
+def test_control_c_says_that_the_request_goes_on():
+    with pytest.raises(Failed, match="web: move goes on without this command; follow it by 'sundog status --watch'"), \
+            goes_on("web: move"):
+        raise KeyboardInterrupt
+
+
+def test_who_waits_for_an_answer_is_told_each_second(tmp_path, monkeypatch):
+    import socket
+    monkeypatch.setattr("sundog.control.client.WORD_EACH_S", 0.01)
+    path, words = str(tmp_path / "control"), []
+    with socket.socket(socket.AF_UNIX) as silent:
+        silent.bind(path)
+        silent.listen()
+        with pytest.raises(Exception, match=r"did not answer within 0\.1 s"):
+            Control(path, 0.1, lambda: words.append(1)).ask(op="status")
+    assert len(words) > 3

@@ -1,0 +1,45 @@
+"""`sundog simulate` on a file: votes, links and homes."""
+import json
+
+import pytest
+
+from sundog.cli.main import run
+from unit.config.test_docs import TOP
+from unit.config.test_placement import SHOP
+from unit.two_nodes import TWO
+
+WEB = "groups: {web: {nodes: any, resources: {ip: {type: floating-ip, address: 10.0.0.9/24}}}}\n"
+DISK = TWO + WEB + "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t1d0s6}}}\n"
+
+
+@pytest.fixture
+def simulate(tmp_path, capsys):
+    def typed(text, *words):
+        (tmp_path / "cluster.yaml").write_text(text)
+        return run(["simulate", "--config", str(tmp_path / "cluster.yaml"), *words]), "".join(capsys.readouterr())
+    return typed
+
+
+def test_the_manual_shows_what_is_printed(simulate):
+    status, said = simulate(SHOP, "--fail", "n1")
+    assert status == 1 and f"--fail n1\n{said}```" in (TOP / "docs/reference/placement.md").read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize("fail, states, home", [
+    ("disk1", ["up", "up"], "n1"), ("a", ["up", "up"], "n1"), ("n1", ["failed", "up"], "n2"),
+    ("n1,disk1", ["failed", "no-quorum"], None), ("n1, n2:disk1", ["failed", "no-quorum"], None),
+    ("a,b", ["up", "cut-off"], "n1"), ("n1:a,n2:b,n1:disk1", ["cut-off", "up"], "n2")])
+def test_two_nodes_and_a_disk(simulate, fail, states, home):
+    status, said = simulate(DISK, "--json", "--fail", fail)
+    answer = json.loads(said)
+    assert [one["state"] for one in answer["nodes"].values()] == states
+    assert (status, answer["groups"]["web"]["to"]) == (int(home is None), home)
+
+
+def test_a_cut_that_ping_targets_cannot_settle_is_warned_of(simulate):
+    assert "two owners" in simulate(TWO + WEB + "quorum: {arbiter: ping, targets: [10.0.0.254]}\n", "--fail", "a,b")[1]
+
+
+def test_a_misspelt_name_is_wrong_usage(simulate):
+    status, said = simulate(DISK, "--fail", "Disk1")
+    assert status == 2 and "did you mean 'disk1'" in said

@@ -1,0 +1,123 @@
+"""`sundog timeline`: phases of moves, from the journals that leaders and owners write."""
+import json
+
+import pytest
+
+from sundog.cli.main import run
+from sundog.daemon.groups.durations import Durations
+from sundog.incident.moves import NOTICED, PASSED_ON, STARTED, STOPPED, moves
+
+
+def entry(at, code, node, text, **more):
+    return {"time": f"2026-12-21T12:00:{at:06.3f}Z", "code": code, "severity": "notice", "group": "web", "node": node,
+            "text": text, "at": at, **more}
+
+
+#: In a chronicle, which every host has.
+FIRST = [entry(1.0, "ASSIGNED", "n1", "group web goes to n1: first start"),
+         entry(2.0, "GROUP-ONLINE", "n1", "group web is online on n1")]
+LEADER = [entry(10.0, "MOVE", "n1", "group web moves from n1 to n2: an operator moves it to n2"),
+          entry(10.5, "ASSIGNED", "n2", "group web goes to n2: an operator moves it to n2"),
+          entry(11.7, "GROUP-ONLINE", "n2", "group web is online on n2")]
+#: In the journals of n1 and n2.
+OWNERS = [entry(10.1, "GROUP-STOPPING", "n1", "group web stops on n1: an operator moves it to n2"),
+          entry(10.4, "GROUP-STOPPED", "n1", "group web has stopped on n1", steps={"zpool data": [0.2, 0.0]}),
+          entry(10.6, "GROUP-STARTING", "n2", "group web starts on n2: an operator moves it to n2"),
+          entry(11.6, "GROUP-ONLINE", "n2", "group web is online on n2",
+                steps={"floating-ip ip": [0.1, 0.05], "zpool data": [0.9, 0.1]})]
+
+
+def spans(move):
+    return [(phase.kind, round(phase.took_s, 3)) for phase in move.phases]
+
+
+def test_a_move_has_its_phases_on_every_host():
+    first, move = moves([*FIRST, *LEADER], "web")
+    assert (first.source, first.target, first.away_s) == ("", "n1", None)
+    assert (move.source, move.target, move.why) == ("n1", "n2", "an operator moves it to n2")
+    assert spans(move) == [(STOPPED, 0.5), (STARTED, 1.2)] and move.away_s == pytest.approx(1.7)
+
+
+def test_the_owners_journals_tell_of_each_resource_besides():
+    both = sorted([*FIRST, *LEADER, *OWNERS], key=lambda one: one["time"])
+    _, move = moves(both, "web")
+    assert spans(move) == [(STOPPED, 0.4), (PASSED_ON, 0.2), (STARTED, 1.0)]
+    assert [step.text for step in move.phases[2].steps] == ["zpool data", "floating-ip ip"]
+    assert move.phases[2].steps[0].took_s == pytest.approx(0.8) and move.away_s == pytest.approx(1.6)
+
+
+def test_a_failover_begins_when_the_dead_host_was_last_heard():
+    down = {**entry(20.0, "NODE-DOWN", "n1", "n1 has been silent on all links for 2 s: its lease has run out; "
+                    "last heard 2.500 s ago"), "group": ""}
+    takeover = entry(20.0, "TAKEOVER", "n2", "group web goes to n2: n1 is gone")
+    *_, move = moves([*FIRST, down, takeover, entry(21.0, "GROUP-ONLINE", "n2", "")], "web")
+    assert spans(move) == [(NOTICED, 2.5), (PASSED_ON, 0.0), (STARTED, 1.0)] and move.away_s == pytest.approx(3.5)
+    assert (move.source, move.target, move.why) == ("n1", "n2", "n1 is gone")
+    other = {**down, "node": "n3"}
+    *_, move = moves([*FIRST, other, *LEADER], "web")
+    assert move.source == "n1", "a host that the group did not run on has nothing to do with it"
+
+
+def test_what_was_over_before_this_host_knew_has_no_length():
+    late = [{**one, "late": 1} for one in LEADER]
+    assert len(moves([*FIRST, *late], "web")) == 1
+    down = {**entry(20.0, "NODE-DOWN", "n2", "n2 is down, or cut off from the others", silent_s=2.0), "group": ""}
+    takeover = entry(20.0, "TAKEOVER", "n1", "group web goes to n1: n2 is gone", was="n2")
+    *_, move = moves([*late, down, takeover, entry(21.0, "GROUP-ONLINE", "n1", "")], "web")
+    assert (move.source, move.away_s) == ("n2", 3.0)
+
+
+def test_a_group_that_was_offline_was_away_until_it_is_back():
+    stop = [entry(30.0, "STOPPING", "n1", "group web is to stop on n1: an operator took it offline"),
+            entry(30.5, "OFFLINE", "n1", "group web is offline: an operator took it offline")]
+    start = [entry(50.0, "ASSIGNED", "n1", "group web goes to n1: an operator asked for it"),
+             entry(51.0, "GROUP-ONLINE", "n1", "")]
+    _, off, on = moves([*FIRST, *stop, *start], "web")
+    assert (off.source, off.target, off.away_s) == ("n1", "", None)
+    assert (on.source, on.target, on.away_s) == ("", "n1", 21.0)
+
+
+def test_a_stop_that_was_given_up_is_no_move():
+    kept = [LEADER[0], OWNERS[0], entry(10.9, "GROUP-KEPT", "n1", "group web goes on on n1: ann sits in /web"),
+            entry(11.0, "STAYS", "n1", "group web stays on n1: ann sits in /web")]
+    assert len(moves([*FIRST, *kept], "web")) == 1
+
+
+def test_the_last_move_is_drawn_beside_earlier_ones(tmp_path, capsys):
+    other = tmp_path / "n2.log"
+    for path, lines in ((tmp_path / "chronicle", [*FIRST, *LEADER]), (tmp_path / "journal", [*LEADER[:2], *OWNERS[:2]]),
+                        (other, OWNERS[2:])):
+        path.write_text("".join(json.dumps(one) + "\n" for one in lines))
+    words = ["--directory", str(tmp_path), "--file", str(other)]
+    assert run(["timeline", "web", *words]) == 0
+    lines = capsys.readouterr().out.splitlines()
+    assert ", from n1 to n2: an operator moves it to n2" in lines[0] and max(map(len, lines[:8])) <= 100
+    assert "  starts on n2" in lines[4] and lines[4].endswith("====    1.00 s") and "zpool data" in lines[5]
+    table = [" ".join(line.split()[2:]) for line in lines[9:]]
+    assert table == ["n1 n2 - 0.40 s 0.20 s 1.00 s 1.60 s an operator moves it to n2",
+                     "- n1 - - - 1.00 s - first start"]
+    assert run(["timeline", "wab", *words]) == 1 and "a move of wab" in capsys.readouterr().err
+    assert run(["timeline", "web", *words, "--json"]) == 0
+    assert json.loads(capsys.readouterr().out)["moves"][1]["phases"][2]["steps"][0] == {
+        "text": "zpool data", "at_s": 0.7, "took_s": 0.8}
+
+
+def test_the_journal_has_how_long_each_resource_took():
+    now = [0.0]
+    steps = Durations(lambda: now[0])
+    resource = "svc:/system/sundog/resource/{}:web.{}".format
+    assert steps.beside("GROUP-STARTING", "web") == {}
+    for at, name, kind in ((1.0, "data", "zpool"), (3.0, "ip", "floating-ip")):
+        now[0] = at
+        steps.begins("web", name)
+        now[0] = at + 0.5
+        steps.ends("web", resource(kind, name))
+    steps.ends("web", "svc:/system/sundog/group:web")
+    now[0] = 4.0
+    assert steps.beside("GROUP-ONLINE", "web") == {"steps": {"zpool data": [3.0, 2.5], "floating-ip ip": [1.0, 0.5]}}
+    steps.ends("web", resource("zpool", "data"))        # stopped by somebody else
+    steps.beside("GROUP-STOPPING", "web")
+    now[0] = 6.0
+    steps.ends("web", resource("zpool", "data"))
+    assert steps.beside("GROUP-STOPPED", "web") == {"steps": {"zpool data": [2.0, 0.0]}}
+    assert steps.beside("ASSIGNED", "web") == {}

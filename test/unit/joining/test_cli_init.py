@@ -1,0 +1,206 @@
+"""`sundog init`: what it finds becomes a configuration that can be used as it is, and nothing is written over."""
+import json
+import stat
+import sys
+from pathlib import Path
+from typing import List, Tuple
+
+import pytest
+from click.testing import CliRunner
+
+from sundog.cli import init
+from sundog.cli.main import run, sundog
+from sundog.config.load import examine_file
+from sundog.control.client import START
+from sundog.joining import here
+from sundog.joining.draft import Draft
+from sundog.joining.here import Seat
+from sundog.joining.places import Places
+from sundog.link.key import load_key
+from sundog.resource import parameters
+from unit.scripted import Script
+
+SEATS = [Seat("net0", "10.0.0.1", "10.0.0.0/24", True), Seat("net1", "192.168.7.1", "192.168.7.0/24", False)]
+
+
+@pytest.fixture(autouse=True)
+def places(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Places:
+    found = Places(str(tmp_path / "etc"), str(tmp_path / "var"))
+    monkeypatch.setattr(init, "PLACES", found)
+    monkeypatch.setattr(here, "own_name", lambda: "n1")
+    monkeypatch.setattr(here, "seats", lambda run: SEATS)
+    monkeypatch.setattr(here, "vote_candidates", lambda: [str(tmp_path / "disk")])
+    monkeypatch.setattr(here, "controller", lambda run: "10.9.0.1")
+    (tmp_path / "disk").write_bytes(bytes(1 << 20))
+    return found
+
+
+def begin(tmp_path: Path, *words: str) -> int:
+    return run(["--control", str(tmp_path / "control"), "init", *words])
+
+
+def said(capsys: pytest.CaptureFixture[str]) -> Tuple[str, str]:
+    out, err = capsys.readouterr()
+    return out, err
+
+
+def test_a_cluster_begins_with_a_key_and_a_file_that_check_takes(
+        tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[str]) -> None:
+    assert begin(tmp_path, "--name", "shop") == 0
+    out, _ = said(capsys)
+    assert f"{places.file}: cluster shop, node n1 at 10.0.0.1, 192.168.7.1" in out
+    assert START in out and "sundog invite" in out
+    reading = examine_file(places.file, parameters())
+    assert reading.cluster is not None and list(reading.cluster.links) == ["lan1", "lan2"]
+    assert reading.cluster.key_file == places.key and len(load_key(places.key)) == 32
+    assert stat.S_IMODE(Path(places.key).stat().st_mode) == 0o600
+
+
+def test_what_it_offers_as_comments_can_be_used_as_well(tmp_path: Path) -> None:
+    text = Draft("shop", "n1", tuple(SEATS), controller="10.9.0.1").text()
+    file = tmp_path / "cluster.yaml"
+    file.write_text("\n".join(line if line.startswith(("# ", "cluster")) and not line.startswith("#  ") else
+                              line.replace("#", "", 1) if line.startswith("#") else line
+                              for line in text.splitlines()[2:]))
+    cluster = examine_file(str(file), parameters()).cluster
+    assert cluster is not None, file.read_text()
+    assert list(cluster.groups) == ["web"] and list(cluster.holders) == ["disk1"]
+    assert cluster.fence["n1"][0].params.address == "10.9.0.1"
+
+
+def test_ipv6_alone(tmp_path: Path) -> None:
+    file = tmp_path / "cluster.yaml"
+    file.write_text(Draft("shop", "n1", (Seat("net0", "fd00::1", "fd00::/64", True),)).text())
+    cluster = examine_file(str(file), parameters()).cluster
+    assert cluster is not None and cluster.nodes["n1"].addresses == ("fd00::1",)
+
+
+def test_as_json(tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[str]) -> None:
+    disk = str(tmp_path / "disk")
+    assert begin(tmp_path, "--name", "shop", "--link", "10.0.0.0/24", "--vote-disk", disk, "--json") == 0
+    answer = json.loads(said(capsys)[0])
+    assert {**answer, "problems": []} == {
+        "ok": True, "cluster": "shop", "node": "n1", "addresses": ["10.0.0.1"], "file": places.file, "key": places.key,
+        "new_key": True, "vote_disk": disk, "vote_candidates": [disk], "controller": "10.9.0.1", "problems": []}
+    cluster = examine_file(places.file, parameters()).cluster
+    assert cluster is not None and list(cluster.holders) == ["disk1"]
+
+
+def test_at_a_terminal_it_asks(tmp_path: Path, places: Places, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(init, "at_a_terminal", lambda: True)
+    done = CliRunner().invoke(sundog, ["--control", str(tmp_path / "control"), "init"],
+                              input=f"1st\nshop\r\ny\nn\n/dev/dsk/c0t1d0s6\n{tmp_path / 'disk'}\n")
+    assert done.exit_code == 0, done.output
+    assert "'1st' is not a name" in done.output and "it is the block device" in done.output
+    cluster = examine_file(places.file, parameters()).cluster
+    assert cluster is not None and cluster.name == "shop" and list(cluster.links) == ["lan1"]
+    assert cluster.nodes["n1"].addresses == ("10.0.0.1",) and list(cluster.holders) == ["disk1"]
+
+
+def test_a_script_is_asked_nothing_and_told_what_it_lacks(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    assert sys.stdin is None or not sys.stdin.isatty()
+    assert begin(tmp_path) == 2
+    assert "--name NAME" in said(capsys)[1]
+    assert begin(tmp_path, "--name", "shop", "--link", "10.1.0.0/24") == 2
+    assert "it is in 10.0.0.0/24, 192.168.7.0/24" in said(capsys)[1]
+    assert not (tmp_path / "etc").exists()
+
+
+def test_a_key_that_is_there_stays(tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[str]) -> None:
+    Path(places.etc).mkdir()
+    key = "c3Vu" * 10 + "c3U=\n"
+    Path(places.key).write_text(key)
+    Path(places.key).chmod(0o644)
+    assert begin(tmp_path, "--name", "shop") == 2
+    assert "chmod 600" in said(capsys)[1] and not Path(places.file).exists()
+    Path(places.key).chmod(0o600)
+    assert begin(tmp_path, "--name", "shop") == 0
+    assert "was there" in said(capsys)[0] and Path(places.key).read_text() == key
+
+
+def test_a_host_that_is_in_a_cluster_or_was_is_refused(
+        tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[str]) -> None:
+    Path(places.var).mkdir()
+    (Path(places.var) / "ledger").write_text("votes")
+    assert begin(tmp_path, "--name", "shop") == 1
+    assert "was in a cluster, and has its votes still" in said(capsys)[1] and not Path(places.etc).exists()
+    (Path(places.var) / "ledger").unlink()
+    assert begin(tmp_path, "--name", "shop") == 0
+    before = Path(places.file).read_text(), Path(places.key).read_text()
+    said(capsys)
+    assert begin(tmp_path, "--name", "other") == 1
+    assert f"this host is in cluster shop already: {places.file}" in said(capsys)[1]
+    assert before == (Path(places.file).read_text(), Path(places.key).read_text())
+
+
+def test_a_partition_that_holds_something_is_no_vote_disk_and_nothing_is_written(
+        tmp_path: Path, places: Places, capsys: pytest.CaptureFixture[str]) -> None:
+    (tmp_path / "disk").write_bytes(b"precious" * 100000)
+    assert begin(tmp_path, "--name", "shop", "--vote-disk", str(tmp_path / "disk")) != 0
+    assert "holds something that has no known mark" in said(capsys)[1]
+    assert not Path(places.etc).exists()
+
+
+ADDRESSES = """\
+lo0/v4:static:ok:127.0.0.1/8
+net0/v4:static:ok:10.0.0.1/24
+net0/more:static:ok:10.0.0.7/24
+net0/v6:addrconf:ok:fe80\\:\\:1/10
+net1/v4:dhcp:ok:192.168.7.1/24
+net2/v4:static:ok:10.0.0.9/24
+net3/v4:static:tentative:10.3.0.1/24
+net4/v6:static:ok:fd00\\:\\:1/64
+tun0/v4:static:ok:10.8.0.1->10.8.0.2
+"""
+
+
+def look(table: str) -> Script:
+    return Script({"ipadm show-addr": (0, table, "")})
+
+
+def test_of_each_interface_one_address_is_taken(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.undo()
+    assert here.seats(look(ADDRESSES)) == [
+        *SEATS, Seat("net4", "fd00::1", "fd00::/64", True)]
+    assert here.addresses(look(ADDRESSES)) == ("10.0.0.1", "192.168.7.1", "fd00::1", "10.0.0.7", "10.0.0.9")
+
+
+def test_an_address_that_another_machine_has_as_well_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.undo()
+    with pytest.raises(Exception, match="address 10.0.0.1 of net0 is taken"):
+        here.seats(look("net0/v4:static:duplicate:10.0.0.1/24\n"))
+
+
+def test_the_controller_is_asked_for_its_address(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.undo()
+    monkeypatch.setattr(here.watchdog, "program", lambda: "/usr/sbin/ipmitool")
+    told = "Set in Progress         : Set Complete\nIP Address Source       : Static Address\n" \
+           "IP Address              : 10.9.0.1\nSubnet Mask             : 255.255.255.0\n"
+    script = Script({"ipmitool -I bmc lan print": (1, "", "Could not open device"),
+                     "ipmitool -I open lan print": (0, told, "")})
+    assert here.controller(script) == "10.9.0.1"
+    script.answers["ipmitool -I open lan print"] = (1, "", "Could not open device")
+    assert here.controller(script) == ""
+
+
+def test_a_coordinator_that_was_enabled_too_early_is_cleared(monkeypatch: pytest.MonkeyPatch) -> None:
+    for state, starts in (("maintenance", "svcadm clear sundog/coordinator"), ("disabled", START)):
+        script = Script({"svcs": (0, f"{state} - svc:/system/sundog/coordinator:default\n", "")})
+        monkeypatch.setattr(init, "run", script)
+        assert init.starts() == starts
+
+
+def test_blank_partitions_of_disks_without_a_pool_may_vote(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.undo()
+    folder = tmp_path / "rdsk"
+    folder.mkdir()
+    ring = bytearray(1 << 20)
+    ring[128 * 1024:128 * 1024 + 8] = (0x00BAB10C).to_bytes(8, "little")
+    sizes: List[Tuple[str, bytes]] = [
+        ("c0t1d0s0", bytes(1 << 20)), ("c0t1d0s1", bytes(4096)), ("c0t1d0s2", bytes(1 << 20)),
+        ("c0t1d0p0", bytes(1 << 20)),
+        ("c0t2d0s0", bytes(ring)), ("c0t2d0s6", bytes(1 << 20)), ("c0t3d0s6", b"data" * (1 << 18))]
+    for name, text in sizes:
+        (folder / name).write_bytes(text)
+    monkeypatch.setattr(here, "RAW_DISKS", str(folder))
+    assert here.vote_candidates() == [str(folder / "c0t1d0s0")]

@@ -1,0 +1,135 @@
+"""`sundog invite` and `sundog join` as they are typed."""
+import json
+import threading
+from pathlib import Path
+from typing import Any, Iterator, List, Tuple
+
+import pytest
+from click.testing import CliRunner
+
+from sundog.cli import invite, join
+from sundog.cli.main import run, sundog
+from sundog.joining import here, home, proof
+from sundog.joining.places import Places
+
+KEY = "c3Vu" * 10 + "c3U=\n"
+TEXT = """\
+cluster: shop
+key_file: {key}
+nodes: {{n1: {{addresses: [127.0.0.1]}}}}
+links: {{lo: {{type: lan, network: 127.0.0.0/24}}}}
+"""
+
+
+@pytest.fixture
+def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Tuple[Places, Places]]:
+    """n1, in a cluster, and n2, in none; the thread that a command runs in tells which of them it is on."""
+    first, second = (Places(str(tmp_path / name), str(tmp_path / "var")) for name in ("n1", "n2"))
+    Path(first.etc).mkdir()
+    Path(first.file).write_text(TEXT.format(key=first.key))
+    Path(first.key).write_text(KEY)
+    Path(first.key).chmod(0o600)
+    monkeypatch.setattr(proof, "ROUNDS", 1000)
+    monkeypatch.setattr(invite, "PLACES", first)
+    monkeypatch.setattr(join, "PLACES", second)
+    monkeypatch.setattr(home, "own_name", lambda: "n1")
+    monkeypatch.setattr(here, "own_name", lambda: "n2" if threading.current_thread().name == "n2" else "n1")
+    monkeypatch.setattr(here, "addresses", lambda run: ("127.0.0.2",))
+    monkeypatch.setattr(here, "controller", lambda run: "")
+    for module, hostid in ((invite, "00000001"), (join, "00000002")):
+        monkeypatch.setattr(module, "Host", lambda hostid=hostid: Hostid(hostid))
+    yield first, second
+
+
+class Hostid:
+    def __init__(self, hostid: str) -> None:
+        self.hostid = lambda: hostid
+
+
+def test_a_host_joins_by_what_the_other_shows(
+        hosts: Tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
+        capsys: pytest.CaptureFixture[str]) -> None:
+    shown: List[Any] = []
+    ended: List[int] = []
+    code = tmp_path / "code"
+
+    def type_it(reception: Any, lasts_s: float) -> None:
+        """What happens while the first host waits."""
+        shown.append(json.loads(capsys.readouterr()[0]))
+        code.write_text(shown[0]["code"].upper().replace(" ", "\r\n"))
+        words = ["--control", str(tmp_path / "control"), "join", shown[0]["addresses"][0], "--port",
+                 str(shown[0]["port"]), "--code-file", str(code), "--yes", "--json"]
+        other = threading.Thread(target=lambda: ended.append(run(words)), name="n2")
+        other.start()
+        other.join()
+        reception.over.wait(5)
+
+    monkeypatch.setattr(invite, "wait", type_it)
+    monkeypatch.setattr(invite.Door, "open", on_any_port(invite.Door.open))
+    # Both hosts are this one: the key is where it has to be already.
+    assert run(["--control", str(tmp_path / "control"), "invite", "--json"]) == 0
+    joined, done = [json.loads(line) for line in capsys.readouterr()[0].splitlines()]
+    assert ended == [0] and done["ok"] and done["joined"] == {"n2": ["127.0.0.2"]}
+    assert done["warnings"] == [
+        "warning: 2 votes: when either fails, the other is no majority and resets itself; add a holder of type disk or "
+        "witness under quorum.holders, or a third node"]
+    assert {**joined, "host": []} == {
+        "ok": True, "cluster": "shop", "node": "n2", "addresses": ["127.0.0.2"], "host": []}
+    assert Path(hosts[1].file).read_text() == Path(hosts[0].file).read_text()
+
+
+def on_any_port(open_: Any) -> Any:
+    def opened(door: Any, addresses: Any, port: int) -> Any:
+        return open_(door, addresses, 0)
+    return opened
+
+
+def test_a_host_that_is_in_a_cluster_is_refused_before_anybody_is_asked(
+        hosts: Tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
+        capsys: pytest.CaptureFixture[str]) -> None:
+    monkeypatch.setattr(join, "PLACES", hosts[0])
+    (tmp_path / "code").write_text("")
+    assert run(["--control", str(tmp_path / "control"), "join", "127.0.0.1", "--code-file", str(tmp_path / "code"),
+                "--yes"]) == 1
+    said = capsys.readouterr()[1]
+    assert "this host is in cluster shop already" in said
+    assert "left that cluster for good: svcadm disable sundog " in said
+
+
+def test_what_is_no_code_is_said_at_once_and_asked_for_again(
+        hosts: Tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(join, "at_a_terminal", lambda: True)
+    knocked: List[str] = []
+
+    def knock(host: str, port: int, code: str) -> None:
+        knocked.append(code)
+        raise join.BadCode("far enough")
+
+    monkeypatch.setattr(join, "knock", knock)
+    good = join.read(" ".join(invite.code.make().split()))
+    done = CliRunner().invoke(sundog, ["--control", str(tmp_path / "control"), "join", "n1"],
+                              input=f"acorn acorn\n{good}\n")
+    assert "a code has 6 words, not 2" in done.output and knocked == [good]
+
+
+def test_the_code_is_no_argument_and_a_script_says_where_it_is(
+        hosts: Tuple[Places, Places], tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["join", "n1", "acorn", "bridge"]) == 2
+    assert run(["--control", str(tmp_path / "control"), "join", "n1"]) == 2
+    assert "give --code-file FILE and --yes" in capsys.readouterr()[1]
+
+
+def test_who_is_in_no_cluster_invites_nobody(
+        hosts: Tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
+        capsys: pytest.CaptureFixture[str]) -> None:
+    monkeypatch.setattr(invite, "PLACES", hosts[1])
+    assert run(["--control", str(tmp_path / "control"), "invite"]) == 1
+    assert "'sundog init' makes one" in capsys.readouterr()[1]
+
+
+def test_nobody_comes(hosts: Tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
+                      capsys: pytest.CaptureFixture[str]) -> None:
+    monkeypatch.setattr(invite, "LASTS_S", 0.01)
+    monkeypatch.setattr(invite.Door, "open", on_any_port(invite.Door.open))
+    assert run(["--control", str(tmp_path / "control"), "invite"]) == 4
+    assert "the code counts no more; 'sundog invite' shows another one" in capsys.readouterr()[1]

@@ -1,0 +1,322 @@
+"""A host that invites and one that joins, over a real line: who has the code gets the files, or nothing is left."""
+import stat
+import threading
+import time
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Callable, Iterator, List, NamedTuple, Optional
+
+import pytest
+
+from sundog.config.load import examine_file
+from sundog.control.client import Control
+from sundog.errors import SundogError
+from sundog.joining import code, door, home, proof
+from sundog.joining.door import Door
+from sundog.joining.entering import NotJoined, Offer, enter
+from sundog.joining.guest import Guest, NotAdmitted, guest_of
+from sundog.joining.home import Home
+from sundog.joining.knock import NotLetIn, knock
+from sundog.joining.line import LineLost
+from sundog.joining.places import Places
+from sundog.joining.reception import Reception
+from sundog.link.tcp.certificate import Certificate, certificate
+from sundog.resource import parameters
+from unit.coordinator import Coordinator, status
+from unit.scripted import host
+
+KEY = "c3Vu" * 10 + "c3U=\n"
+FIRST = """\
+cluster: shop
+key_file: {key}     # ours
+nodes:
+  n1: {{addresses: [10.0.0.1, 192.168.7.1]}}     # upstairs
+links:
+  lan1: {{type: lan, network: 10.0.0.0/24}}
+  lan2: {{type: lan, network: 192.168.7.0/24}}
+groups:
+  web: {{nodes: [n1], resources: {{ip: {{type: floating-ip, address: 10.0.0.100/24}}}}}}
+"""
+N2 = Guest("n2", ("10.0.0.2", "192.168.7.2", "172.16.0.2"), "00000002", 0.0, "10.9.0.2")
+
+
+@pytest.fixture(scope="module")
+def paper() -> Certificate:
+    return certificate()
+
+
+class Site(NamedTuple):
+    """n1, which invites, and a host that may join. Each has a folder for /etc/sundog."""
+    home: Home
+    etc: Path
+    guest: Places
+    reception: Reception
+    code: str
+    port: int
+    told: List[str]
+
+    def join(self, guest: Guest = N2, typed: str = "", agrees: Callable[[Offer], bool] = lambda offer: True) -> Any:
+        line = knock("127.0.0.1", self.port, typed or self.code)
+        try:
+            return enter(line, guest, self.guest, agrees, self.told.append)
+        finally:
+            line.close()
+
+    @property
+    def left(self) -> List[str]:
+        """What is on the host that joins."""
+        return sorted(str(path.relative_to(self.guest.etc)) for path in Path(self.guest.etc).rglob("*"))
+
+
+@pytest.fixture
+def site(tmp_path: Path, paper: Certificate, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
+    monkeypatch.setattr(proof, "ROUNDS", 1000)
+    monkeypatch.setattr(door, "_WRONG_COSTS_S", 0.0)
+    monkeypatch.setattr(home, "own_name", lambda: "n1")
+    etc, other = tmp_path / "n1", tmp_path / "n2"
+    etc.mkdir()
+    other.mkdir()
+    # The key's place is one for all hosts: here it is n2's, and n1's reads the same words from its own folder.
+    (etc / "cluster.yaml").write_text(FIRST.format(key=other / "key"))
+    (etc / "key").write_text(KEY)
+    monkeypatch.setattr("sundog.joining.reception.load_key_text", lambda path: (etc / "key").read_text())
+    told: List[str] = []
+    reception = Reception(Home(Control(str(tmp_path / "control")), Places(str(etc)), host(hostid=(0, "1\n", ""))[0]),
+                          told.append)
+    words = code.make()
+    entrance = Door(words, paper, reception.welcome, told.append)
+    (_, port), = entrance.open(["127.0.0.1"], 0)
+    yield Site(reception.home, etc, Places(str(other)), reception, words, port, told)
+    entrance.close()
+
+
+@pytest.fixture
+def coordinator(site: Site) -> Iterator[Coordinator]:
+    server = Coordinator(str(site.etc.parent / "control"))
+    server.status = {**status(), "node": "n1", "nodes": {"n1": {"state": "up", "hostid": "00000001"}}}
+    cluster = examine_file(site.home.places.file, parameters()).cluster
+    assert cluster is not None
+    server.quorum = {"config_digest": cluster.digest}
+    thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
+    thread.start()
+    yield server
+    server.close()
+    thread.join()
+
+
+def test_a_host_that_has_the_code_gets_key_and_configuration_and_is_in_it(site: Site) -> None:
+    offers: List[Offer] = []
+    cluster = site.join(agrees=lambda offer: not offers.append(offer))  # type: ignore[func-returns-value]
+    assert offers == [Offer("shop", ("n1",), "n2", ("10.0.0.2", "192.168.7.2"))]
+    assert cluster.nodes["n2"].addresses == ("10.0.0.2", "192.168.7.2")
+    assert site.left == ["cluster.yaml", "key"]
+    text = Path(site.guest.file).read_text()
+    assert text == (site.etc / "cluster.yaml").read_text()
+    assert "# upstairs\n  n2: {addresses: [10.0.0.2, 192.168.7.2]}    # its controller is 10.9.0.2\n" in text
+    key = Path(site.guest.key)
+    assert key.read_text() == KEY and stat.S_IMODE(key.stat().st_mode) == 0o600
+    assert site.reception.over.wait(5) and [guest.name for guest in site.reception.joined] == ["n2"]
+    with pytest.raises((NotJoined, LineLost, NotLetIn)):
+        site.join(replace(N2, name="n3", hostid="3"))
+
+
+def test_files_that_the_configuration_names_come_too(site: Site) -> None:
+    (site.etc / "zones").mkdir()
+    (site.etc / "zones/web1.cfg").write_text("create -b\nset zonepath=/shop/web1\nset autoboot=false\n")
+    file = site.etc / "cluster.yaml"
+    file.write_text(file.read_text().replace("resources: {", "resources: {zone: {type: zone, zone: web1, config: "
+                                             "zones/web1.cfg}, "))
+    assert list(site.join().files) == ["zones/web1.cfg"]
+    assert site.left == ["cluster.yaml", "files", "files/zones", "files/zones/web1.cfg", "key", "zones",
+                         "zones/web1.cfg"]
+    assert stat.S_IMODE(Path(site.guest.file).stat().st_mode) == 0o600
+
+
+def test_a_running_coordinator_makes_it_the_clusters(site: Site, coordinator: Coordinator) -> None:
+    before = (site.etc / "cluster.yaml").read_text()
+    site.join()
+    asked = [one for one in coordinator.asked if one["op"] == "apply"]
+    assert len(asked) == 1 and asked[0]["source"] == Path(site.guest.file).read_text()
+    assert (site.etc / "cluster.yaml").read_text() == before, "the coordinator lays it down itself"
+
+
+def test_what_the_cluster_refuses_leaves_nothing_on_the_host(
+        site: Site, coordinator: Coordinator, monkeypatch: pytest.MonkeyPatch) -> None:
+    from unit.coordinator import Conversation
+    monkeypatch.setattr(Conversation, "on_apply",
+                        lambda self, request: self.say({"ok": False, "error": "nobody leads", "remedy": "wait"}))
+    with pytest.raises(NotJoined, match="nobody leads; wait"):
+        site.join()
+    assert site.left == [] and not site.reception.over.is_set()
+
+
+def test_a_wrong_code_is_refused_and_the_right_one_counts_on(site: Site) -> None:
+    for _ in range(5):
+        with pytest.raises(NotLetIn, match="the code is not the one that is shown there now"):
+            site.join(typed=code.make())
+    assert site.left == [] and site.told == ["127.0.0.1 has tried a wrong code"] * 5
+    site.join()
+
+
+def test_who_has_not_got_the_code_is_told_nothing_and_gives_nothing(
+        site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(door.proof, "holds", lambda given, key, role, *seen: role == proof.GUEST)
+    with pytest.raises(NotLetIn, match="somebody is in between"):
+        site.join(typed=code.make())
+    assert site.left == []
+
+
+@pytest.mark.parametrize("change, ahead_s, why", [
+    ({}, 400.0, r"clock of n2 is 7 min ahead of this cluster's; .*ntp"),
+    ({}, -7300.0, r"clock of n2 is 2 h behind"),
+    ({"name": "n1"}, 0.0, r"there is a node n1 in cluster shop, at 10.0.0.1, 192.168.7.1; give this host a name"),
+    ({"name": "N1"}, 0.0, r"there is a node n1 in cluster shop"),
+    ({"name": "n.2"}, 0.0, r"'n.2' is not a name"),
+    ({"hostid": "1"}, 0.0, r"n2 has the hostid of n1, 00000001: .*another hostid"),
+    ({"addresses": ("10.0.0.1",)}, 0.0, r"address 10.0.0.1 of n2 is taken: it is that of node n1"),
+    ({"addresses": ("10.0.0.100",)}, 0.0, r"address 10.0.0.100 of n2 is taken: it is the floating address of group"),
+    ({"addresses": ("172.16.0.2",)}, 0.0, r"n2 \(172.16.0.2\) is in no network that the cluster has a link on: 10.0.0"),
+    ({"addresses": ()}, 0.0, r"n2 \(no address\) is in no network"),
+    ({"addresses": ("10.0.0.2; rm",)}, 0.0, r"is not an address"),
+])
+def test_a_host_that_does_not_fit_is_refused_with_the_reason_and_nothing_is_written(
+        site: Site, change: Any, ahead_s: float, why: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("sundog.joining.entering.time", Clock(ahead_s))
+    before = (site.etc / "cluster.yaml").read_text()
+    with pytest.raises(NotJoined, match=why):
+        site.join(replace(N2, **change))
+    assert site.left == [] and (site.etc / "cluster.yaml").read_text() == before
+    assert "is refused" in site.told[0] and not site.reception.over.is_set()
+
+
+def test_of_a_running_cluster_every_node_is_known_by_its_hostid(site: Site, coordinator: Coordinator) -> None:
+    file = site.etc / "cluster.yaml"
+    file.write_text(file.read_text().replace("links:", "  n3: {addresses: [10.0.0.3, 192.168.7.3]}\nlinks:"))
+    cluster = examine_file(str(file), parameters()).cluster
+    assert cluster is not None
+    coordinator.quorum = {"config_digest": cluster.digest}
+    coordinator.status["nodes"]["n3"] = {"state": "up", "hostid": "00000003"}
+    with pytest.raises(NotJoined, match="n2 has the hostid of n3, 00000003"):
+        site.join(replace(N2, hostid="3"))
+    own = replace(N2, name="n3", addresses=("10.0.0.3", "192.168.7.3"), hostid="3")
+    with pytest.raises(NotJoined, match="there is a node n3"):
+        site.join(own)
+    coordinator.status["nodes"]["n3"]["state"] = "down"
+    assert site.join(own).nodes == cluster.nodes
+
+
+class Clock:
+    def __init__(self, ahead_s: float) -> None:
+        self.ahead_s = ahead_s
+
+    def time(self) -> float:
+        return time.time() + self.ahead_s
+
+
+def test_who_does_not_want_that_cluster_writes_nothing(site: Site) -> None:
+    with pytest.raises(NotJoined, match="has not joined cluster shop, and nothing was written"):
+        site.join(agrees=lambda offer: False)
+    assert site.left == []
+    site.join()
+
+
+def test_one_code_lets_one_host_in(site: Site) -> None:
+    refused: List[str] = []
+
+    def agrees(offer: Offer) -> bool:
+        """While a person thinks about it, another host comes by the same code."""
+        with pytest.raises(NotJoined) as error:
+            site.join(replace(N2, name="n3", hostid="3", addresses=("10.0.0.3",)))
+        refused.append(str(error.value))
+        return True
+
+    assert list(site.join(agrees=agrees).nodes) == ["n1", "n2"]
+    assert refused == ["another host is joining by this code; 'sundog invite' shows one for each"]
+
+
+def test_several_hosts_join_together_and_get_the_same_configuration(site: Site, tmp_path: Path) -> None:
+    host_, told = site.reception, site.told
+    Path(site.guest.key).write_text(KEY)                # one place for both here, who would be in each other's way
+    host_.__init__(host_.home, told.append, 2)          # type: ignore[misc]
+    first: List[Any] = []
+    n2 = threading.Thread(target=lambda: first.append(site.join()))
+    n2.start()
+    wait_for(lambda: "n2 is here, and waits for 1 more" in told)
+    with pytest.raises(NotJoined):
+        site.join(replace(N2, name="n4", hostid="4", addresses=("10.0.0.4",)), agrees=lambda offer: False)
+    assert not first and site.left == ["key"], "who thinks better of it sends nobody away"
+    (tmp_path / "n3").mkdir()
+    n3 = site._replace(guest=Places(str(tmp_path / "n3")))
+    with pytest.raises(NotJoined, match="address 10.0.0.2 of n3 is taken: it is that of node n2"):
+        n3.join(replace(N2, name="n3", hostid="3"))
+    cluster = n3.join(replace(N2, name="n3", hostid="3", addresses=("10.0.0.3",)))
+    n2.join()
+    assert list(cluster.nodes) == ["n1", "n2", "n3"] and first[0].digest == cluster.digest
+    assert (site.etc / "cluster.yaml").read_text() == cluster.source and host_.over.wait(5)
+
+
+def test_who_waits_for_others_and_goes_away_can_come_again(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("sundog.joining.meeting._LOOK_S", 0.01)
+    site.reception.__init__(site.home, site.told.append, 2)         # type: ignore[misc]
+    line = knock("127.0.0.1", site.port, site.code)
+    line.say(host=replace(N2, clock=time.time()).plain())
+    assert line.hear(5)["ok"] is True
+    line.say(joins=True)
+    assert line.hear(5) == {"waits": 1}
+    line.close()
+    wait_for(lambda: any("has not joined" in text for text in site.told))
+    waiting = threading.Thread(target=lambda: pytest.raises(NotJoined, site.join))
+    waiting.start()
+    wait_for(lambda: site.told.count("n2 is here, and waits for 1 more") == 2)
+    site.reception.give_up(5)
+    waiting.join(5)
+    assert not waiting.is_alive() and site.left == []
+
+
+def wait_for(claim: Callable[[], bool]) -> None:
+    until = time.monotonic() + 10
+    while not claim():
+        assert time.monotonic() < until
+        time.sleep(0.01)
+
+
+def test_a_key_of_another_cluster_is_never_written_over(site: Site) -> None:
+    Path(site.guest.key).write_text("another\n")
+    before = (site.etc / "cluster.yaml").read_text()
+    with pytest.raises(SundogError, match="this host has a key of another cluster: .*; if that is over, put it aside"):
+        site.join()
+    assert Path(site.guest.key).read_text() == "another\n" and site.left == ["key"]
+    assert (site.etc / "cluster.yaml").read_text() == before
+
+
+def test_a_host_whose_line_broke_at_the_end_joins_again(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    broken: List[Optional[bool]] = [True]
+    apply = site.home.apply
+
+    def cut(old: Any, new: Any) -> str:
+        said = apply(old, new)
+        if broken.pop():
+            raise LineLost("the wire was cut")
+        return said
+
+    monkeypatch.setattr(site.home, "apply", cut)
+    with pytest.raises(LineLost, match="join again: that is no hindrance"):
+        site.join()
+    assert site.left == [] and "n2" in (site.etc / "cluster.yaml").read_text()
+    broken.append(None)
+    assert "n2" in site.join().nodes
+    assert site.left == ["cluster.yaml", "key"]
+
+
+def test_while_the_cluster_does_not_run_the_third_host_has_to_wait(site: Site) -> None:
+    file = site.etc / "cluster.yaml"
+    file.write_text(file.read_text().replace("links:", "  n3: {addresses: [10.0.0.3, 192.168.7.3]}\nlinks:"))
+    with pytest.raises(NotJoined, match="no coordinator runs .* n3 would not hear of n2; start it there"):
+        site.join()
+
+
+@pytest.mark.parametrize("plain", [None, [], {}, {"name": "n2"}, {"name": 7, "addresses": 3}, {
+    "name": "n2", "addresses": ["10.0.0.2"], "hostid": "x", "clock": 1}])
+def test_words_that_are_no_host_are_refused(plain: Any) -> None:
+    with pytest.raises(NotAdmitted):
+        guest_of(plain)

@@ -1,0 +1,50 @@
+"""The code that is read aloud: what is typed a little differently is taken, what is wrong is told without it."""
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from sundog.joining.code import BadCode, coded, make, read
+from sundog.joining.words import WORDS
+
+
+def test_the_words_are_told_by_their_first_letters() -> None:
+    assert len(WORDS) == 2048 and list(WORDS) == sorted(set(WORDS))
+    assert len({word[:4] for word in WORDS}) == 2048
+    assert all(word.isascii() and word.isalpha() and word.islower() and 3 <= len(word) <= 8 for word in WORDS)
+
+
+@given(st.integers(0, 2**60 - 1))
+def test_a_code_is_read_as_it_is_said(number: int) -> None:
+    code = coded(number)
+    assert len(code.split()) == 6
+    for typed in (code, code.upper(), code.replace(" ", "-"), f"\ufeff  {code}\r\n", code.replace(" ", ",\t"),
+                  " ".join(word[:4] for word in code.split())):
+        assert read(typed) == code
+
+
+def test_two_codes_differ() -> None:
+    assert make() != make()
+
+
+@pytest.mark.parametrize("typed, told", [
+    ("", "a code has 6 words, not 0"),
+    ("about above absent absorb accord", "not 5"),
+    ("about above absent qwertz accord acid", "word 4 is none"),
+])
+def test_what_is_no_code_is_refused_without_repeating_it(typed: str, told: str) -> None:
+    with pytest.raises(BadCode) as refused:
+        read(typed)
+    assert told in str(refused.value)
+    assert not any(word in str(refused.value) for word in ("above", "qwertz"))
+
+
+def test_two_words_that_have_changed_places_are_told_before_anything_is_sent() -> None:
+    refused = 0
+    for number in range(100):
+        words = coded(number << 40 | number + 7).split()
+        words[1], words[2] = words[2], words[1]
+        try:
+            read(" ".join(words))
+        except BadCode as error:
+            refused += "changed places" in str(error)
+    assert refused > 90

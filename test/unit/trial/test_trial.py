@@ -1,0 +1,359 @@
+"""A trial's failure spares the rest, and only what a trial has made is taken away."""
+import errno
+import json
+import os
+import threading
+import time
+from pathlib import Path
+from typing import Any, Callable, List
+
+import pytest
+
+from sundog.cli import trial as command
+from sundog.cli.main import run
+from sundog.cli.parts.session import Failed, Session
+from sundog.errors import SundogError
+from sundog.solaris.run import CommandMissing
+from sundog.trial import course, made, pool, zone
+from sundog.trial.address import free_network
+from sundog.trial.alone import Wanted
+from sundog.trial.course import Outcome, carry_out, step
+from sundog.trial.far import Far, Served
+from sundog.trial.made import Made, TrialFailed
+from sundog.trial.player import Player
+from sundog.trial.record import Ended, Recorder
+from unit.scripted import Script
+
+# ---- running
+
+
+class Playing:
+    name = "n1"
+
+    def __init__(self) -> None:
+        self.dropped: List[str] = []
+
+    def do(self, name: str, **given: Any) -> None:
+        self.dropped.append(given["thing"])
+
+
+def raising(error: BaseException) -> Callable[..., None]:
+    def act(*_: Any) -> None:
+        raise error
+    return act
+
+
+def test_what_fails_is_taken_away_and_the_rest_goes_on_without_it() -> None:
+    host = Playing()
+    steps = [step("zone pool", "boot", raising(SundogError("no"))), step("zone pool", "write", raising(OSError())),
+             step("pool", "export", lambda: None, lambda: "fine")]
+    found = carry_out(steps, [host], [], lambda outcome: None)
+    assert [(one.verdict, one.said) for one in found] == [
+        ("failed", "no"), ("skipped", "the zone failed before"), ("passed", "fine")]
+    assert host.dropped == ["zone"]
+
+
+def test_after_control_c_nothing_more_is_begun_and_what_runs_is_killed() -> None:
+    recorder = Recorder()
+    steps = [step("pool", "wait", lambda: recorder(["/bin/sleep", "20"], timeout_s=30)),
+             step("pool", "more", lambda: recorder(["/bin/true"], timeout_s=30))]
+    begun = time.monotonic()
+    threading.Timer(0.1, recorder.end).start()
+    found = carry_out(steps, [], [], lambda outcome: None)
+    assert time.monotonic() - begun < 5
+    assert [one.verdict for one in found] == ["failed", "skipped"]
+    assert [done.argv for done in recorder.take()] == [("/bin/sleep", "20")] and recorder.take() == []
+    with pytest.raises(Ended):
+        recorder(["/bin/true"], timeout_s=1)
+    recorder.finish()
+    recorder.end()
+    assert recorder(["/bin/true"], timeout_s=1).ok, "what takes things away is not ended"
+
+
+def test_a_command_that_the_host_has_not_is_in_the_report() -> None:
+    recorder = Recorder()
+    with pytest.raises(CommandMissing):
+        recorder(["/usr/sbin/there-is-none"], timeout_s=1)
+    assert "there-is-none cannot be run" in recorder.take()[0].err
+
+
+# ---- notes and cleaning
+
+
+@pytest.fixture
+def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
+    monkeypatch.setattr(made, "EMPTIED", ())
+    return str(tmp_path / "trial")
+
+
+def test_notes_outlive_a_trial_that_was_killed_and_go_with_the_last_thing(folder: str) -> None:
+    first = Made(folder)
+    first.open()
+    first.note("pool", "123")
+    first.close()
+    again = Made(folder)
+    again.open()
+    assert again.things == {"pool": "123"}
+    again.gone("pool")
+    again.close()
+    assert not os.path.exists(folder)
+
+
+def test_a_full_disk_is_no_other_trial(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(os, "write", raising(OSError(errno.ENOSPC, "No space left on device")))
+    one = Made(folder)
+    one.open()
+    one.close()
+    assert not os.path.exists(folder)
+
+
+def player(folder: str, *noted: str, **answers: Any) -> "tuple[Player, Script]":
+    script = Script({name.replace("_", " "): answer for name, answer in answers.items()})
+    one = Player(Recorder(script), folder)
+    one.made.open()
+    for kind in noted:
+        one.made.note(kind)
+    return one, script
+
+
+def test_only_what_is_noted_is_taken_away(folder: str) -> None:
+    one, script = player(folder)
+    assert one.do("clean") == [] and script.asked == []
+
+
+def test_a_pool_and_a_zone_of_that_name_that_are_somebody_elses_are_left_alone(folder: str) -> None:
+    one, script = player(folder, "pool", "zone", zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""),
+                         zpool_status=(0, "\t  c0t5d0  ONLINE 0 0 0\n", ""),
+                         zoneadm_list=(0, "-:sundog-trial:installed:/tank/z::sparse:shared\n", ""))
+    assert ["on other disks" in text or "where no trial makes one" in text for text in one.do("clean")] == [True, True]
+    assert not [line for line in script.asked if "destroy" in line or "uninstall" in line or "delete" in line]
+    assert Path(folder, "made").exists()
+
+
+def test_a_running_zone_and_its_pool_are_taken_away_in_this_order(folder: str) -> None:
+    one, script = player(folder, "pool", "zone", zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""),
+                         zpool_status=(0, f"\t  {pool.DISK}  ONLINE 0 0 0\n", ""), zpool_destroy=(0, "", ""),
+                         zoneadm_list=(0, "1:sundog-trial:running:/sundog-trial/zone::sparse:shared\n", ""),
+                         zoneadm=(0, "", ""), zonecfg=(0, "", ""))
+    assert one.do("clean") == []
+    assert [line for line in script.asked if "list" not in line and "status" not in line] == [
+        "zoneadm -z sundog-trial halt", "zoneadm -z sundog-trial uninstall -F", "zonecfg -z sundog-trial delete -F",
+        "zpool destroy -f sundog-trial"]
+    assert not os.path.exists(folder)
+
+
+def test_what_a_boot_without_the_pool_has_written_in_its_place_is_taken_away(folder: str, tmp_path: Path,
+                                                                             monkeypatch: pytest.MonkeyPatch) -> None:
+    place = tmp_path / "sundog-trial"
+    (place / "zone/log").mkdir(parents=True)
+    (place / "zone/log/zone.log").write_text("ERROR: No zonepath dataset\n")
+    monkeypatch.setattr(pool, "PLACE", str(place))
+    one, _ = player(folder, "pool", zpool_list=(0, "no pools available\n", ""))
+    assert one.do("clean") == [] and not place.exists()
+
+
+def test_a_zone_whose_pool_went_with_a_reset_of_the_host_is_forgotten(folder: str) -> None:
+    found = "-:sundog-trial:installed:/sundog-trial/zone::sparse:shared\n"
+    one, script = player(folder, "zone", zoneadm_list=(0, found, ""), zoneadm=(0, "", ""), zonecfg=(0, "", ""),
+                         **{"zoneadm_-z_sundog-trial_uninstall": (1, "", "could not get zone path\n")})
+    assert one.do("clean") == []
+    assert script.asked[-2:] == ["zoneadm -z sundog-trial mark -F configured", "zonecfg -z sundog-trial delete -F"]
+
+
+def test_the_network_of_a_killed_trial_goes_with_its_links_also_on_an_older_illumos(folder: str) -> None:
+    one, script = player(folder, "network", **{
+        "ipadm_show-addr": (0, "net0/v4:static:ok:10.0.0.1/24\nsdtrial1/host:static:ok:192.0.2.1/24\n", ""),
+        "ipadm_show-if": (0, "net0:ok\nsdtrial1:ok\n", ""), "ipadm_delete-addr": (0, "", ""),
+        "ipadm_delete-ip": (1, "", "ipadm: unrecognized subcommand: 'delete-ip'\n"), "ipadm_delete-if": (0, "", ""),
+        "dladm_show-link": (0, "net0\nsdtrial0\nsdtrial1\n", ""), "dladm": (0, "", "")})
+    assert one.do("clean") == []
+    assert [line for line in script.asked if "show" not in line] == [
+        "ipadm delete-addr sdtrial1/host", "ipadm delete-ip sdtrial1", "ipadm delete-if sdtrial1",
+        "dladm delete-vnic -t sdtrial1", "dladm delete-etherstub -t sdtrial0"]
+
+
+def test_a_trial_is_refused_where_its_names_are_taken_and_where_one_was_killed(folder: str) -> None:
+    one, _ = player(folder, zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""), zoneadm_list=(0, "", ""),
+                    dladm=(0, "net0\nsdtrial1\n", ""))
+    one.made.close()
+    with pytest.raises(TrialFailed, match="has a pool sundog-trial and a link sdtrial1, which no trial has made"):
+        one.do("open")
+    one.made.note("zone")
+    one.made.close()
+    with pytest.raises(TrialFailed, match="left things on this host: zone; .*sundog trial --clean"):
+        one.do("open")
+
+
+def test_on_a_full_disk_nothing_is_asked_of_the_pool_and_the_disk_is_named(
+        folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    one, script = player(folder, "pool", "zone")
+    monkeypatch.setattr(one, "free", lambda: 0)
+    assert ["trial is full, so the trial's pool stands still; remove something of yours" in text
+            for text in one.do("clean")] == [True]
+    with pytest.raises(TrialFailed, match="is full, so"):
+        monkeypatch.setattr(one.pool, "stop", raising(SundogError("it hangs")))
+        one.do("stop", thing="pool")
+    assert script.asked == [] and Path(folder, "made").exists()
+
+
+def test_what_waits_for_a_full_disk_is_not_waited_for(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    recorder = Recorder()
+    one = Player(recorder, folder)
+    one.made.open()
+    one.made.note("pool")
+    monkeypatch.setattr(one, "free", lambda: 0)
+    assert recorder(["/bin/sleep", "20"], timeout_s=30).took_s < 10
+    recorder.finish()
+    assert recorder(["/bin/true"], timeout_s=30).ok
+
+
+def test_a_pool_whose_disk_has_room_again_is_taken_away(folder: str) -> None:
+    one, script = player(folder, "pool", zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""), zpool_clear=(0, "", ""),
+                         zpool_status=(0, f"  pool: sundog-trial\n   see: x/ZFS-8000-HC\n\t  {pool.DISK}\n", ""),
+                         zpool_destroy=(0, "", ""))
+    assert one.do("clean") == [] and script.asked[-2:] == ["zpool clear sundog-trial", "zpool destroy -f sundog-trial"]
+
+
+def test_who_keeps_the_pool_from_being_taken_away_is_named(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    one, _ = player(folder, "pool", zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""),
+                    zpool_status=(0, f"\t  {pool.DISK}  ONLINE 0 0 0\n", ""),
+                    zpool_destroy=(1, "", "cannot destroy 'sundog-trial': pool is busy\n"))
+    monkeypatch.setattr(pool.resource, "holders", lambda *_, **more: ["process 7 (sh) of ann sits in /sundog-trial"])
+    assert "pool sundog-trial is in use (process 7 (sh) of ann sits in /sundog-trial)" in one.do("clean")[0]
+
+
+def test_what_another_host_was_told_of_the_zone_goes_with_the_trial(
+        folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    one, _ = player(folder, zoneadm_list=(0, "", ""))
+    monkeypatch.setattr(zone, "FILE", f"{folder}/zone.cfg")
+    one.do("know_zone", brand="sparse")
+    assert one.do("clean") == [] and not os.path.exists(folder)
+
+
+def test_a_copy_of_the_disk_is_whole_and_has_its_holes(tmp_path: Path) -> None:
+    source, target = tmp_path / "disk", tmp_path / "crashed"
+    with source.open("wb") as file:
+        for place in (0, 3 << 20, (64 << 20) - 5):
+            file.seek(place)
+            file.write(b"label")
+    pool.copy(str(source), str(target))
+    assert source.read_bytes() == target.read_bytes()
+    assert target.stat().st_blocks * 512 < 8 << 20
+
+
+def test_the_network_is_one_that_the_host_does_not_know() -> None:
+    from sundog.solaris.net.ipadm import AddressObject
+    assert free_network([AddressObject("net0/v4", "static", "ok", "192.0.2.7/24")]) == "198.51.100"
+
+
+# ---- another host
+
+
+class Line:
+    """Both ends of a connection to a host that serves a trial."""
+
+    def __init__(self, one: Player) -> None:
+        theirs, self.to = os.pipe()
+        self.answers, back = os.pipe()
+        self.thread = threading.Thread(target=Served(one.run, one).serve, args=(theirs, back))
+        self.thread.start()
+
+    def ask(self, *requests: Any) -> None:
+        os.write(self.to, b"".join(json.dumps(one).encode() + b"\n" for one in requests))
+
+    def answer(self) -> Any:
+        return json.loads(os.read(self.answers, 1 << 20))
+
+
+def test_a_host_does_what_it_is_asked_and_cleans_up_when_the_line_is_cut(folder: str) -> None:
+    one, script = player(folder, zpool_list=(0, "sundog-trial\tONLINE\t9\n", ""), zpool_destroy=(0, "", ""),
+                         zpool_status=(0, f"\t  {pool.DISK}  ONLINE 0 0 0\n", ""), zoneadm_list=(0, "", ""))
+    one.begun = True
+    one.made.note("pool", "9")
+    line = Line(one)
+    line.ask({"do": "known", "given": {}})
+    told = line.answer()
+    assert told["answer"] == {} and told["commands"][0][0] == ["/usr/sbin/zoneadm", "list", "-cp"]
+    line.ask({"do": "fit", "given": {"known": {}}})
+    assert "zone.cfg is not there" in line.answer()["error"]
+    line.ask({"do": "end"}, {"do": "known", "given": {}})
+    assert line.answer() == {"ended": True, "commands": []}
+    os.close(line.to)
+    line.thread.join(10)
+    assert "zpool destroy -f sundog-trial" in script.asked and not os.path.exists(folder)
+
+
+def test_what_an_earlier_trial_has_left_there_stays_until_somebody_cleans_up(folder: str) -> None:
+    one, script = player(folder, "pool")
+    one.made.close()
+    line = Line(one)
+    line.ask({"do": "open", "given": {}})
+    assert line.answer()["remedy"] == "take them away: sundog trial --clean"
+    os.close(line.to)
+    line.thread.join(10)
+    assert script.asked == [] and Path(folder, "made").exists()
+
+
+def test_a_host_that_cannot_be_reached_is_named() -> None:
+    with pytest.raises(TrialFailed, match="n2 does not answer.*'/bin/false n2 /usr/sbin/sundog --version' must work"):
+        Far("n2", "/bin/false", lambda: False, [])
+
+
+# ---- the command
+
+
+def test_a_zone_is_of_the_brand_that_is_installed_fastest() -> None:
+    assert command.chosen(["bhyve", "ipkg", "sparse"], "", "", "", False).brand == "sparse"
+    assert command.chosen(["solaris", "solaris-kz"], "", "", "", False).brand == "solaris"
+    assert command.chosen(["lx"], "", "", "", True).brand == ""
+    for known, brand, said in ((["lx"], "", "no brand of zones that"), (["lx"], "lx", "from an image"),
+                               (["lx"], "sparse", "no brand sparse")):
+        with pytest.raises(Failed, match=said):
+            command.chosen(known, "", brand, "", False)
+
+
+class Ready:
+    """A host that a trial could begin on; `taken`: the address is somebody's."""
+    name = "n1"
+
+    def __init__(self, taken: bool = False) -> None:
+        self.taken, self.asked = taken, []      # type: bool, List[str]
+
+    def do(self, name: str, **given: Any) -> None:
+        self.asked.append(name)
+        if name == "free" and self.taken:
+            raise TrialFailed(f"{given['cidr']} is not free")
+
+
+def test_an_address_that_somebody_has_is_refused_before_anything_is_made() -> None:
+    host = Ready(taken=True)
+    with pytest.raises(TrialFailed, match="10.0.0.9/24 is not free"):
+        command.begin([host], [{}], Wanted("solaris", "", 1, "10.0.0.9/24"))        # type: ignore[list-item]
+    assert host.asked == ["open", "room", "free"]
+
+
+def test_that_a_host_runs_groups_is_said_before_a_trial_begins() -> None:
+    facts = [{"name": "n1", "groups": []}, {"name": "n2", "groups": ["db", "web"]}]
+    assert command.plan(facts, Wanted("", "", 1, "")).endswith("\nCareful: n2 is in a cluster, and runs db, web.")
+
+
+def test_a_full_disk_is_no_place_for_a_report() -> None:
+    with pytest.raises(Failed, match="/dev/full: No space left on device"), command.reporting("/dev/full"):
+        pytest.fail("the trial would begin")
+
+
+def test_who_has_ended_a_trial_is_not_asked_to_send_it_in(capsys: pytest.CaptureFixture[str]) -> None:
+    session = Session("", False)
+    assert command.said(session, [Outcome("boot", course.FAILED, course.ENDED, 1, [])], "/x") == 1
+    assert capsys.readouterr().out.endswith("the report is in /x\n")
+
+
+def test_an_address_without_a_prefix_is_wrong_usage(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["trial", "--address", "10.0.0.9"]) == 2
+    assert "it has no prefix length" in capsys.readouterr().err
+
+
+def test_only_root_may_begin_one(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+    monkeypatch.setattr(os, "geteuid", lambda: 100)
+    assert run(["trial", "--json"]) == 1
+    assert "run it as root" in capsys.readouterr().out
