@@ -1,11 +1,33 @@
 """Packaging of Sundog and of the lab that rehearses it."""
+import re
 import runpy
+import shutil
 from pathlib import Path
 
 from setuptools import find_packages, setup
+from setuptools.command.build_py import build_py
 
 HERE = Path(__file__).parent
 VERSION = runpy.run_path(str(HERE / "lib/sundog/version.py"))["VERSION"]
+
+
+class Build(build_py):
+    """Adds what is no Python: the files of the console and the lab, and the other parts of the IPS package."""
+
+    def run(self) -> None:
+        super().run()
+        if getattr(self, "editable_mode", False):
+            return
+        shutil.copytree(HERE / "lib/sundog", Path(self.build_lib, "sundog"),
+                        ignore=shutil.ignore_patterns("__pycache__", "*.py"), dirs_exist_ok=True)
+        lab = Path(self.build_lib, "sunlab")
+        shutil.copytree(HERE / "lib/sunlab", lab, ignore=shutil.ignore_patterns("__pycache__"), dirs_exist_ok=True)
+        manifest = "pkg/sundog.p5m"
+        parts = re.findall(r"^file (?!lib/)(\S+)", (HERE / manifest).read_text(encoding="utf-8"), re.MULTILINE)
+        for name in (manifest, *parts):
+            (lab / "product" / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(HERE / name, lab / "product" / name)
+
 
 setup(
     name="sundog",
@@ -17,19 +39,29 @@ setup(
     python_requires=">=3.9",
     package_dir={"": "lib"},
     packages=find_packages("lib"),
-    include_package_data=True,
-    install_requires=["PyYAML>=5.4", "click>=8.0"],
+    cmdclass={"build_py": Build},
+    install_requires=["PyYAML>=5.4", "click>=8.0", "pysnmp>=7.1.21", "pexpect>=4.8",
+                      "starlette>=0.49.1", "uvicorn>=0.39", "Jinja2>=3.1", "prometheus_client>=0.20"],
     extras_require={
-        "terminal": ["rich>=12"],
+        "terminal": ["rich>=13"],
         "zookeeper": ["kazoo>=2.8"],
-        "serial": ["pyserial>=3.5"],
-        "test": ["pytest", "pytest-xdist", "pytest-timeout", "hypothesis", "ruff", "mypy", "types-PyYAML",
-                 "types-pyserial"],
+        "serial": [],
+        "databases": ["pg8000>=1.31", "PyMySQL>=1.2"],
+        "smb": ["pysmb>=1.2.10,<1.3"],
+        "oracle": ["oracledb>=2.0"],
+        "odbc": ["pyodbc>=5.0"],
+        "test": ["pytest", "pytest-xdist", "pytest-timeout", "hypothesis", "jsonschema",
+                 "aiosmtpd", "cryptography<52",
+                 "playwright>=1.50", "axe-playwright-python==0.1.8",
+                 # The checkers are pinned: a new release must not fail a tree that has not changed.
+                 "ruff==0.17.8", "mypy==2.5.0; python_version >= '3.11'",
+                 "types-PyYAML==6.0.12.20261223; python_version >= '3.11'"],
     },
     entry_points={"console_scripts": [
         "sundog = sundog.cli.main:main",
         "sundogd = sundog.daemon.start:main",
-        "sundog-failfast = sundog.daemon.failfast_main:main",
+        "sundog-failfast = sundog.failfast.main:main",
+        "sundog-console = sundog.console.main:main",
         "sunlab = sunlab.cli:main",
     ]},
 )

@@ -15,10 +15,11 @@
 		<service_fmri value='svc:/milestone/network:default'/>
 	</dependency>
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundogd' timeout_seconds='0'/>
-	<!-- Told to end, it stops the groups of this host first: a zone and its pool may take their time. -->
-	<exec_method type='method' name='stop' exec=':kill' timeout_seconds='1800'/>
+	<!-- Told to end, it stops the groups of this host first, and waits for those that somebody uses. If svc.startd killed it
+	     the host would be reset. What hangs is ended by failfast, see protection.shutdown. -->
+	<exec_method type='method' name='stop' exec=':kill' timeout_seconds='86400'/>
 	<property_group name='general' type='framework'>
-		<propval name='action_authorization' type='astring' value='solaris.smf.manage.sundog'/>
+		<propval name='action_authorization' type='astring' value='solaris.sundog.configure'/>
 	</property_group>
 	<property_group name='startd' type='framework'>
 		<propval name='duration' type='astring' value='child'/>

@@ -12,7 +12,7 @@
 	<!-- Told to end for good, it holds its deadlines to their end first: until nothing is active on this host. -->
 	<exec_method type='method' name='stop' exec=':kill' timeout_seconds='0'/>
 	<property_group name='general' type='framework'>
-		<propval name='action_authorization' type='astring' value='solaris.smf.manage.sundog'/>
+		<propval name='action_authorization' type='astring' value='solaris.sundog.configure'/>
 	</property_group>
 	<property_group name='startd' type='framework'>
 		<propval name='duration' type='astring' value='child'/>

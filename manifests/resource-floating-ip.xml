@@ -1,10 +1,10 @@
 <?xml version="1.0"?>
 <!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
-<!-- Resource type floating-ip (docs/resources.md). The coordinator adds the instances. -->
+<!-- Resource type floating-ip (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-floating-ip'>
 <service name='system/sundog/resource/floating-ip' type='service' version='1'>
-	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource floating-ip start group=%{sundog/group} resource=%{sundog/resource} address=%{sundog/address} interface=%{sundog/interface}' timeout_seconds='120'/>
-	<exec_method type='method' name='stop' exec='/lib/svc/method/sundog-resource floating-ip stop group=%{sundog/group} resource=%{sundog/resource} address=%{sundog/address} interface=%{sundog/interface}' timeout_seconds='120'/>
+	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource floating-ip start group=%{sundog/group} resource=%{sundog/resource} address=%{sundog/address} interface=%{sundog/interface} zone=%{sundog/zone}' timeout_seconds='120'/>
+	<exec_method type='method' name='stop' exec='/lib/svc/method/sundog-resource floating-ip stop group=%{sundog/group} resource=%{sundog/resource} address=%{sundog/address} interface=%{sundog/interface} zone=%{sundog/zone}' timeout_seconds='120'/>
 	<property_group name='general' type='framework'>
 		<propval name='action_authorization' type='astring' value='solaris.smf.manage.sundog'/>
 	</property_group>
@@ -16,6 +16,7 @@
 		<propval name='resource' type='astring' value=''/>
 		<propval name='address' type='astring' value=''/>
 		<propval name='interface' type='astring' value=''/>
+		<propval name='zone' type='astring' value=''/>
 	</property_group>
 	<stability value='Evolving'/>
 	<template>

@@ -14,7 +14,7 @@
 	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-witness' timeout_seconds='0'/>
 	<exec_method type='method' name='stop' exec=':kill' timeout_seconds='60'/>
 	<property_group name='general' type='framework'>
-		<propval name='action_authorization' type='astring' value='solaris.smf.manage.sundog'/>
+		<propval name='action_authorization' type='astring' value='solaris.sundog.configure'/>
 	</property_group>
 	<property_group name='startd' type='framework'>
 		<propval name='duration' type='astring' value='child'/>

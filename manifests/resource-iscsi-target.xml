@@ -1,0 +1,26 @@
+<?xml version="1.0"?>
+<!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
+<!-- Resource type iscsi-target (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
+<service_bundle type='manifest' name='sundog:resource-iscsi-target'>
+<service name='system/sundog/resource/iscsi-target' type='service' version='1'>
+	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource iscsi-target start group=%{sundog/group} resource=%{sundog/resource} target=%{sundog/target} volumes=%{sundog/volumes} initiators=%{sundog/initiators}' timeout_seconds='300'/>
+	<exec_method type='method' name='stop' exec='/lib/svc/method/sundog-resource iscsi-target stop group=%{sundog/group} resource=%{sundog/resource} target=%{sundog/target} volumes=%{sundog/volumes} initiators=%{sundog/initiators}' timeout_seconds='300'/>
+	<property_group name='general' type='framework'>
+		<propval name='action_authorization' type='astring' value='solaris.smf.manage.sundog'/>
+	</property_group>
+	<property_group name='startd' type='framework'>
+		<propval name='duration' type='astring' value='transient'/>
+	</property_group>
+	<property_group name='sundog' type='application'>
+		<propval name='group' type='astring' value=''/>
+		<propval name='resource' type='astring' value=''/>
+		<propval name='target' type='astring' value=''/>
+		<propval name='volumes' type='astring' value=''/>
+		<propval name='initiators' type='astring' value=''/>
+	</property_group>
+	<stability value='Evolving'/>
+	<template>
+		<common_name><loctext xml:lang='C'>Sundog iSCSI target</loctext></common_name>
+	</template>
+</service>
+</service_bundle>

@@ -1,0 +1,27 @@
+<?xml version="1.0"?>
+<!DOCTYPE service_bundle SYSTEM "/usr/share/lib/xml/dtd/service_bundle.dtd.1">
+<!-- All that a host of a cluster runs, under one name: svcadm enable -r sundog, svcadm disable sundog. -->
+<service_bundle type='manifest' name='sundog'>
+<service name='system/sundog' type='service' version='1'>
+	<create_default_instance enabled='false'/>
+	<single_instance/>
+	<dependency name='parts' grouping='require_all' restart_on='none' type='service'>
+		<service_fmri value='svc:/system/sundog/failfast:default'/>
+		<service_fmri value='svc:/system/sundog/coordinator:default'/>
+		<service_fmri value='svc:/system/sundog/monitor:default'/>
+	</dependency>
+	<exec_method type='method' name='start' exec=':true' timeout_seconds='0'/>
+	<!-- The coordinator takes its time: it moves the groups of this host first, and waits for those that somebody uses. -->
+	<exec_method type='method' name='stop' exec='/lib/svc/method/sundog' timeout_seconds='0'/>
+	<property_group name='general' type='framework'>
+		<propval name='action_authorization' type='astring' value='solaris.sundog.configure'/>
+	</property_group>
+	<property_group name='startd' type='framework'>
+		<propval name='duration' type='astring' value='transient'/>
+	</property_group>
+	<stability value='Evolving'/>
+	<template>
+		<common_name><loctext xml:lang='C'>Sundog</loctext></common_name>
+	</template>
+</service>
+</service_bundle>

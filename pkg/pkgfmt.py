@@ -1,0 +1,67 @@
+"""Lines of an IPS manifest as values, and as text in the order and form that pkgfmt(1) gives it."""
+import re
+import shlex
+from typing import Iterable, Iterator, List, NamedTuple, Tuple
+
+ORDER = {"set": 1, "user": 3, "license": 4, "depend": 5}
+#: The attribute that names an action, which goes first.
+KEYS = {"set": "name", "license": "license", "depend": "fmri", "file": "path", "dir": "path", "user": "username"}
+RANKS = {"path": 0, "owner": 1, "group": 2, "mode": 3}
+SET_FIRST = ("pkg.fmri", "pkg.summary", "pkg.description")
+BREAK = " \\\n    "
+
+
+class Action(NamedTuple):
+    kind: str
+    payload: str                            # the file that it delivers, or nothing
+    pairs: Tuple[Tuple[str, str], ...]      # a name may have several values
+
+    def values(self, name: str) -> List[str]:
+        return [value for key, value in self.pairs if key == name]
+
+
+def parse(text: str) -> Iterator[Action]:
+    for line in text.replace("\\\n", " ").splitlines():
+        words = shlex.split(line, comments=True)
+        if words:
+            named = [word for word in words[1:] if "=" in word]
+            payload = [word for word in words[1:] if "=" not in word]
+            yield Action(words[0], "".join(payload), tuple((word.split("=", 1)[0], word.split("=", 1)[1])
+                                                          for word in named))
+
+
+def formatted(actions: Iterable[Action]) -> str:
+    return "".join(line(action) + "\n" for action in sorted(actions, key=place))
+
+
+def place(action: Action) -> Tuple[object, ...]:
+    name = "".join(action.values(KEYS[action.kind])[:1])
+    first = SET_FIRST.index(name) if name in SET_FIRST else len(SET_FIRST) + (not name.startswith("pkg."))
+    return ORDER.get(action.kind, 2), first, action.values("type"), name
+
+
+def line(action: Action) -> str:
+    def rank(pair: Tuple[str, str]) -> Tuple[int, str, str]:
+        name, value = pair
+        if name.startswith("variant."):
+            return 7, name, value
+        if len(action.values(name)) > 1 and action.kind != "depend":
+            return 5, name, value
+        if action.kind == "depend":
+            return ("type", "fmri").index(name), name, value
+        return 0 if name == KEYS[action.kind] else RANKS.get(name, 4), name, value
+
+    words = [f"{name}={quoted(value)}" for name, value in sorted(action.pairs, key=rank)]
+    start = f"{action.kind} {action.payload}".rstrip()
+    text = start
+    for left, word in zip(range(len(words), 0, -1), words):
+        # The last word needs no room for a backslash.
+        fits = len(text) - max(text.rfind("\n"), 0) + len(word) < (80 if left == 1 else 78)
+        text += (" " if fits else BREAK) + word
+    if len(words) == 1 and not action.payload:
+        text = f"{start} {words[0]}"
+    return re.sub(r"^dir ", "dir  ", text)
+
+
+def quoted(value: str) -> str:
+    return f'"{value}"' if re.search(r"\s", value) or not value else value

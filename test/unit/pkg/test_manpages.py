@@ -1,0 +1,33 @@
+"""The manual pages, read by mandoc(1), which is the man(1) of illumos."""
+import re
+import runpy
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from sundog.cli.main import SUBCOMMANDS
+from sundog.codes import CODES
+from sundog.kinds import ALERTS, FENCES, MONITORS
+from sundog.resource import RESOURCES
+
+MAN = runpy.run_path(str(Path(__file__).parents[3] / "pkg/manpages.py"))
+NAMED = {"sundog": [f"sundog {name}" for name in SUBCOMMANDS], "sundogd": list(CODES),
+         "sundog-cluster.yaml": [name for family in (RESOURCES, MONITORS, FENCES, ALERTS) for name in family.names()]}
+
+
+def shown(roff):
+    done = subprocess.run(["mandoc", "-man", "-Tascii", "-Wwarning"], input=roff, capture_output=True, text=True)
+    assert (done.returncode, done.stderr) == (0, "")
+    return re.sub(".\b", "", done.stdout)
+
+
+@pytest.mark.parametrize("page", MAN["PAGES"], ids=lambda page: page.name)
+def test_a_page_is_well_formed_and_complete(page):
+    text = shown(MAN["roff"](page, "1.0", "2020-01-01"))
+    assert [name for name in NAMED[page.name] if name not in text] == []
+
+
+def test_text_that_looks_like_roff_stays_text():
+    lines = MAN["converted"]("# T\n.so /etc/motd and `a\\fIb`\n```\n'br\n```")
+    assert ".so /etc/motd and a\\fIb\n       'br" in shown("\n".join([".TH T 8 2020-01-01", *lines]))

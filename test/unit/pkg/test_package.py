@@ -1,0 +1,120 @@
+"""The IPS package installs on every platform, carries what it needs, and leaves an operator's files alone."""
+import re
+import runpy
+import shlex
+import sys
+import zipfile
+from pathlib import Path
+from typing import Any, Dict, Iterator, List
+
+import pytest
+
+TOP = Path(__file__).parents[3]
+PLATFORMS = [line.split() for line in (TOP / "pkg/platforms.txt").read_text().splitlines() if line[:1] not in "#"]
+OWN = "service/high-availability/sundog-state"
+
+
+@pytest.fixture(scope="module")
+def build() -> Iterator[Dict[str, Any]]:
+    """What pkg/build defines."""
+    sys.path.insert(0, str(TOP / "pkg"))
+    yield runpy.run_path(str(TOP / "pkg/build"), run_name="build")
+    sys.path.remove(str(TOP / "pkg"))
+
+
+def dependencies() -> "List[tuple[str, List[str]]]":
+    lines = (TOP / "pkg/sundog.p5m").read_text().splitlines()
+    found = [dict.fromkeys(shlex.split(line)[1:]) for line in lines if line.startswith("depend ")]
+    return [(next(iter(words)), [word[len("fmri=pkg:/"):] for word in words if word.startswith("fmri=")])
+            for words in found]
+
+
+@pytest.mark.parametrize(("platform", "release", "packages"), [(one[0], one[1], one[2:]) for one in PLATFORMS],
+                         ids=lambda value: value if isinstance(value, str) else "")
+def test_a_platform_has_what_the_package_requires(platform: str, release: str, packages: List[str]) -> None:
+    for kind, names in dependencies():
+        assert kind in ("type=require", "type=require-any")
+        assert set(names) & {*packages, OWN}
+
+
+def test_every_python_that_the_package_accepts_is_looked_for() -> None:
+    looked_for = re.findall(r"/usr/bin/python3\.(\d+)", (TOP / "pkg/python").read_text())
+    names, = (names for kind, names in dependencies() if kind == "type=require-any")
+    assert looked_for == sorted(looked_for, key=int, reverse=True)
+    assert {f"runtime/python-3{minor}" for minor in looked_for} == set(names)
+
+
+def test_what_the_product_imports_travels_inside_at_one_version() -> None:
+    carried = {re.split("==", line)[0] for line in (TOP / "pkg/carried.txt").read_text().splitlines()
+               if re.fullmatch(r"[\w-]+==[\w.]+ --hash=sha256:[0-9a-f]{64}", line)}
+    assert carried >= {"pg8000", "PyMySQL", "pysmb"}
+    assert carried >= {"click", "pysnmp", "rich", "kazoo", "PyYAML"}
+    assert carried >= {"starlette", "uvicorn", "jinja2", "prometheus_client"}
+
+
+def test_the_folders_of_the_operator_stay_when_the_package_goes() -> None:
+    """Those that no installed package names are taken away with all in them; the released package named them."""
+    assert ("type=require", [OWN]) in dependencies()
+    for folder in ("etc/sundog", "var/sundog"):
+        assert f"path={folder} " not in (TOP / "pkg/sundog.p5m").read_text()
+        assert f"dir  path={folder} " in (TOP / "pkg/state.p5m").read_text()
+
+
+def test_of_a_wheel_the_python_files_and_the_licence_are_carried(build: Dict[str, Any], tmp_path: Path) -> None:
+    wheel = tmp_path / "thing-1.0-cp39-cp39-linux.whl"
+    with zipfile.ZipFile(wheel, "w") as made:
+        for name in ("thing/__init__.py", "thing/fast.so", "thing/tests/test_it.py", "_yaml/__init__.py",
+                     "thing-1.0.dist-info/METADATA", "thing-1.0.dist-info/licenses/LICENSE"):
+            made.writestr(name, name)
+    lines = [build["pkgfmt"].line(action) for action in build["unpack"](wheel, tmp_path)]
+    assert lines == ["file carried/thing/__init__.py path=usr/lib/sundog/lib/thing/__init__.py \\\n"
+                     "    owner=root group=bin mode=0444", "license licences/thing license=thing"]
+    assert (tmp_path / "licences/thing").read_text() == "thing-1.0.dist-info/licenses/LICENSE"
+    assert (tmp_path / "carried/thing/__init__.py").read_text() == "thing/__init__.py"
+
+
+def test_the_manifest_has_the_form_of_pkgfmt(build: Dict[str, Any]) -> None:
+    """The expected text is what pkgfmt(1) of OmniOS made of these lines."""
+    given = """\
+depend type=require-any fmri=pkg:/runtime/python-313 fmri=pkg:/runtime/python-39 fmri=pkg:/runtime/python-310
+license LICENSE license=MPL-2.0
+file manifests/coordinator.xml path=lib/svc/manifest/coordinator.xml mode=0444 owner=root group=bin restart_fmri=svc:/b
+dir path=usr/lib/sundog mode=0755 owner=root group=bin
+set name=variant.opensolaris.zone value=global value=nonglobal
+set name=pkg.description value="Failover groups of IP addresses, ZFS pools, zones and services between hosts"
+set name=pkg.fmri value=pkg:/sundog@0.1.0
+"""
+    assert build["pkgfmt"].formatted(build["pkgfmt"].parse(given)) == r"""set name=pkg.fmri value=pkg:/sundog@0.1.0
+set name=pkg.description \
+    value="Failover groups of IP addresses, ZFS pools, zones and services between hosts"
+set name=variant.opensolaris.zone value=global value=nonglobal
+file manifests/coordinator.xml path=lib/svc/manifest/coordinator.xml \
+    owner=root group=bin mode=0444 restart_fmri=svc:/b
+dir  path=usr/lib/sundog owner=root group=bin mode=0755
+license LICENSE license=MPL-2.0
+depend type=require-any fmri=pkg:/runtime/python-310 \
+    fmri=pkg:/runtime/python-313 fmri=pkg:/runtime/python-39
+"""
+
+
+def test_a_clone_without_its_past_makes_no_package_that_pkg_takes_for_an_old_one(
+        build: Dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(build["main"].__globals__, "run",
+                        lambda *argv: "true" if "--is-shallow-repository" in argv else "")
+    with pytest.raises(SystemExit, match="git fetch --unshallow"):
+        build["main"]()
+
+
+@pytest.mark.parametrize(("argv", "said"), [
+    (("no-such-tool", "x"), "there is no no-such-tool on this host"),
+    ((sys.executable, "-c", "raise SystemExit(1)"), "has failed, and says above why")])
+def test_a_tool_that_is_missing_or_fails_is_named(build: Dict[str, Any], argv: Any, said: str) -> None:
+    with pytest.raises(SystemExit, match=said):
+        build["run"](*argv)
+
+
+def test_the_manual_pages_are_delivered(build: Dict[str, Any], tmp_path: Path) -> None:
+    paths = [dict(action.pairs)["path"] for action in build["manuals"](tmp_path, "1.0", "2020-01-01")]
+    assert paths == ["usr/share/man/man8/sundog.8", "usr/share/man/man8/sundogd.8",
+                     "usr/share/man/man5/sundog-cluster.yaml.5"]
+    assert (tmp_path / "man/man8/sundog.8").read_text().startswith(".TH SUNDOG 8 ")
