@@ -1,6 +1,25 @@
 """What holds for every test."""
+import os
+import sys
+from pathlib import Path
+from typing import List
+
 import pytest
 from hypothesis import settings
+
+HERE = Path(__file__).parent
+ORDER = ("lab", "conformance", "model", "simulation", "unit")
+
+# The programs that tests start are those of this checkout, whatever is installed.
+os.environ["PYTHONPATH"] = str(Path(__file__).parents[1] / "lib")
+
+# Bytecode is kept: without it each of thousands of started programs compiles its modules anew.
+os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
+sys.dont_write_bytecode = False
+# Tests read the command's messages in English, whatever the developer's locale is.
+if "LC_ALL" in os.environ:
+    os.environ["LC_CTYPE"] = os.environ.pop("LC_ALL")
+os.environ["LC_MESSAGES"] = "C"
 
 # How long an example takes says more of the machine's load than of the code.
 settings.register_profile("untimed", deadline=None)
@@ -12,3 +31,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption("--target", choices=("lab", "local"), default="lab",
                     help="conformance: a lab host, or this very Solaris host (as root)")
     group.addoption("--shuffle", type=int, metavar="SEED", help="conformance: run the cases in a random order")
+
+
+def pytest_collection_modifyitems(items: List[pytest.Item]) -> None:
+    """Labs first, whose files take longest: what is short fills the rest of the time on every worker."""
+    items.sort(key=lambda item: next((at for at, part in enumerate(ORDER) if HERE / part in item.path.parents), 0))

@@ -19,11 +19,11 @@ sys.path[:0] = [str(TOP / "lib"), str(TOP / "test"), str(TOP / "test/bench")]
 import scale  # noqa: E402
 
 from sundog import resource  # noqa: E402
-from sundog.config import paths  # noqa: E402
 from sundog.config.load import load  # noqa: E402
 from sundog.config.model import Cluster  # noqa: E402
-from sundog.core.effects import Activate, Greet, Send, Stored  # noqa: E402
-from sundog.core.events import Activated, Adopted, Boot, Event, Tick  # noqa: E402
+from sundog.config.sections import paths  # noqa: E402
+from sundog.core.ledger.effects import Activate, Greet, Send, Stored  # noqa: E402
+from sundog.core.ledger.events import Activated, Adopted, Boot, Event, Tick  # noqa: E402
 from sundog.core.node import Node  # noqa: E402
 from sundog.link.lan import Lan  # noqa: E402
 

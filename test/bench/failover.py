@@ -88,7 +88,7 @@ class Bench:
         for node in NODES:
             listing = self.lab.exec(node, ["ps", "-eo", "rss=,args="]).stdout
             kilobytes = sum(int(line.split()[0]) for line in listing.splitlines()
-                            if "sundog.daemon" in line and " ps " not in line)
+                            if any(f"-m sundog.{part}." in line for part in ("daemon", "failfast")))
             self.figures["resident_mb"].append(kilobytes / 1024)
 
 

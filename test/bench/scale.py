@@ -23,7 +23,7 @@ sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 
 from lab.chaos_site import pids  # noqa: E402
 from simulation.world import World  # noqa: E402
-from sundog.core.ledger import Ledger  # noqa: E402
+from sundog.core.ledger.ledger import Ledger  # noqa: E402
 from sundog.daemon.store import Store  # noqa: E402
 from sunlab.demo.shop import wait_for, write_key  # noqa: E402
 from sunlab.lab import Lab, LabError  # noqa: E402

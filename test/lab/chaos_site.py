@@ -16,7 +16,7 @@ TIMEOUT_S = 2.0
 FAULTY = ("c0t2d0s0", "c0t4d0s0")
 PARTS = shop.PARTS
 #: The module that each daemon runs as: its process is known by it.
-DAEMONS = {"sundogd": "sundog.daemon.start", "failfast": "sundog.daemon.failfast_main"}
+DAEMONS = {"sundogd": "sundog.daemon.start", "failfast": "sundog.failfast.main"}
 
 
 @dataclass(frozen=True)
@@ -54,7 +54,7 @@ groups:
     resources:
       data: {{type: zpool, pool: shopweb}}
       zone: {{type: zone, zone: web1, config: zones/web1.cfg, needs: [data]}}
-      ip:   {{type: floating-ip, address: 10.{net}.0.101/24, needs: [data]}}
+      ip:   {{type: floating-ip, address: 10.{net}.0.101/24, zone: web1, needs: [zone]}}
   db:
     nodes: [n2, n3, n1]
     resources:

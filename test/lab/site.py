@@ -5,6 +5,8 @@ import time
 from pathlib import Path
 from typing import Any, Callable, Dict, Mapping, Optional, Tuple
 
+from sundog.control.client import Control
+from sundog.errors import SundogError
 from sunlab.demo.shop import write_key
 from sunlab.lab import Lab, LabError
 
@@ -15,11 +17,12 @@ FAILFAST = "svc:/system/sundog/failfast:default"
 def layout(folder: Path, name: str, net: int, nodes: Tuple[str, ...], quorum: str = "",
            hostids: Optional[Mapping[str, str]] = None, disks: Optional[Mapping[str, Any]] = None,
            server: str = "exec, start: /usr/bin/sleep 100000 &", files: Optional[Mapping[str, str]] = None,
-           links: Tuple[str, ...] = (), serial: Tuple[Mapping[str, str], ...] = (), ipv6: bool = False) -> Path:
+           links: Tuple[str, ...] = (), serial: Tuple[Mapping[str, str], ...] = (), ipv6: bool = False,
+           more: str = "") -> Path:
     """Files of a lab of such hosts, on 10.NET and 192.168.NET, with one group of a server and an address: its lab file.
 
     `quorum`: a section of the configuration; `links`: more lines of its links; `serial`: lines that the lab has;
-    `ipv6`: the second network is fd00:NET::/64;
+    `more`: other sections; `ipv6`: the second network is fd00:NET::/64;
     `server`: type and parameters of the server; `files`: more of them, place in the node -> text. The timeout leaves a
     killed daemon on a busy machine the time to come back. The lab is named after this process, so that several run side
     by side.
@@ -34,7 +37,7 @@ def layout(folder: Path, name: str, net: int, nodes: Tuple[str, ...], quorum: st
               quorum.rstrip("\n"), "groups:", "  tcp:",
               f"    nodes: [{', '.join(nodes)}]", "    resources:",
               f"      server: {{type: {server}}}",
-              f"      ip:     {{type: floating-ip, address: 10.{net}.0.100/24}}", ""]
+              f"      ip:     {{type: floating-ip, address: 10.{net}.0.100/24}}", more, ""]
     (folder / "cluster.yaml").write_text("\n".join(lines))
     write_key(folder)
     hosts: Dict[str, Any] = {node: {"addresses": {"public": f"{public}/24", "private": f"{private}/{bits}"}}
@@ -88,8 +91,20 @@ class Site:
 
     def bring(self, node: str, ask: str, within_s: float) -> None:
         """The group to `node`, by a command on `ask`."""
+        self.until_fit(node, ask, within_s)
         self.sh(ask, f"sundog group online {self.group} --node {node}")
         self.until(f"the group is online on {node}", lambda: self.owner(ask) == node, within_s)
+
+    def until_fit(self, node: str, ask: str, within_s: float = 30.0) -> None:
+        """Wait for the leader's own verdict: a node is "up" by any frame, and fit only after its first heartbeat."""
+        def fits() -> bool:
+            try:
+                told = self.control(ask).explain(self.group)
+            except (LabError, SundogError):
+                return False
+            return bool(told["seen_by"]) and any(one["node"] == node and one["verdict"] in ("fits", "chosen")
+                                                 for one in told["candidates"])
+        self.until(f"the leader would give the group to {node}", fits, within_s)
 
     def take_over(self, dead: str, by: str) -> None:
         """The power of `dead` is cut; `by` takes the group, and keeps it when the other is back."""
@@ -100,9 +115,16 @@ class Site:
         self.until("the dead host is back", lambda: self.status(by)["nodes"][dead]["state"] == "up"
                    and self.owner(dead) == by)
 
+    def control(self, node: str) -> Control:
+        self.lab.argv(node, [])             # neither off nor frozen
+        return Control(f"/proc/{self.lab.pid(node)}/root/run/sundog/control", 20)
+
     def status(self, node: str) -> Dict[str, Any]:
-        text = self.sh(node, "sundog status --json", check=False)
-        return dict(json.loads(text)) if text.startswith("{") else {}
+        """What `sundog status --json` prints there, asked for without a command, since tests ask again and again."""
+        try:
+            return self.control(node).status()
+        except (LabError, SundogError):
+            return {}
 
     def owner(self, ask: str) -> Optional[str]:
         group = self.status(ask).get("groups", {}).get(self.group, {})
@@ -117,7 +139,7 @@ class Site:
 
     def told(self, node: str) -> str:
         """What a node has to say of itself, when something has not come about."""
-        lines = (f"tail -20 $(svcs -L {COORDINATOR})", "sundog log -n 30", "sundog status --json",
+        lines = (f"tail -20 $(svcs -L {COORDINATOR})", "sundog log --local -n 30", "sundog status --json",
                  f"sundog explain {self.group}", "svcs -x")
         return f"---- {node}\n" + "\n".join(self.sh(node, line, check=False) for line in lines)
 

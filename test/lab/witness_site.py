@@ -62,5 +62,11 @@ class WitnessProcess:
             if process.stderr is not None:
                 process.stderr.close()
 
+    def given(self, key: str) -> None:
+        """It is to have another key than the nodes'."""
+        (self.folder / "own-key").touch(0o600)
+        (self.folder / "own-key").write_text(key)
+        self.file.write_text(self.file.read_text().replace(f"{self.folder}/key", f"{self.folder}/own-key"))
+
     def wipe(self) -> None:
         shutil.rmtree(self.store)

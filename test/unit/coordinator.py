@@ -22,7 +22,7 @@ def status(**groups: Entry) -> Entry:
 
 
 class Coordinator(socketserver.ThreadingUnixStreamServer):
-    """Answers as docs/architecture.md, Control socket, says. `on_request` is what a request leads to."""
+    """Answers as docs/reference/control.md says. `on_request` is what a request leads to."""
     daemon_threads = True
 
     def __init__(self, path: str) -> None:
@@ -32,6 +32,8 @@ class Coordinator(socketserver.ThreadingUnixStreamServer):
         self.explained: Entry = {"group": "web", "owner": "n1", "state": "online", "why": "", "seen_by": "n1",
                                  "candidates": [{"node": "n1", "verdict": "chosen"}]}
         self.quorum: Entry = {}
+        self.by = ""
+        self.alone: Dict[str, str] = {}
         self.entries: List[Entry] = []
         self.asked: List[Entry] = []
         self.on_request: Callable[[Entry], Optional[Entry]] = lambda request: None
@@ -72,6 +74,7 @@ class Conversation(socketserver.StreamRequestHandler):
         if not line:
             return
         request = json.loads(line)
+        self.server.by = request.pop("by", "")
         self.server.asked.append(request)
         try:
             getattr(self, "on_" + request["op"].replace("-", "_"))(request)
@@ -82,8 +85,14 @@ class Conversation(socketserver.StreamRequestHandler):
     def on_status(self, request: Entry) -> None:
         self.say({"ok": True, "status": self.server.status})
 
+    def on_rights(self, request: Entry) -> None:
+        self.say({"ok": True, "rights": {"read": True, "manage": True, "configure": True, "groups": []}})
+
     def on_explain(self, request: Entry) -> None:
         self.say({"ok": True, "explain": self.server.explained})
+
+    def on_standbys(self, request: Entry) -> None:
+        self.say({"ok": True, "alone": self.server.alone})
 
     def on_quorum(self, request: Entry) -> None:
         self.say({"ok": True, "quorum": self.server.quorum})
@@ -98,8 +107,23 @@ class Conversation(socketserver.StreamRequestHandler):
     def on_request(self, request: Entry) -> None:
         self.say(self.server.on_request(request) or {"ok": True, "text": f"{request['request']} accepted"})
 
+    def on_note(self, request: Entry) -> None:
+        self.server.writes(request["text"])
+        self.say({"ok": True, "text": f"{self.server.by}: {request['text']}"})
+
+    def on_maintain(self, request: Entry) -> None:
+        self.on_request(request)
+
+    def on_diff(self, request: Entry) -> None:
+        """As a coordinator of the first release; daemon/changes has the tests with today's."""
+        self.say({"ok": False, "error": "unknown op 'diff'"})
+
     def on_apply(self, request: Entry) -> None:
         self.say({"ok": True, "text": "configuration 4 is in effect", "version": 4})
+
+    def on_journal(self, request: Entry) -> None:
+        """As an earlier version: unit/control/test_history.py asks real coordinators."""
+        self.say({"ok": False, "error": "unknown op 'journal'"})
 
     def on_log(self, request: Entry) -> None:
         told = max(len(self.server.entries) - request["lines"], 0)

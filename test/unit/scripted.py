@@ -9,6 +9,16 @@ from sundog.solaris.run import Done
 Answer = Tuple[int, str, str]
 
 
+#: What a host says that has neither IPMP nor network profiles.
+ORDINARY = {
+    "ipmpstat -g -P -o group,interfaces": "ipmpstat: cannot contact in.mpathd(8) -- is IPMP in use?\n",
+    "svcs -H -o state,nstate,fmri svc:/network/physical:nwam":
+        "svcs: Pattern 'svc:/network/physical:nwam' doesn't match any instances\n",
+    "zpool get -H -o value feature@encryption": "bad property list: invalid property 'feature@encryption'\n",
+    "svcprop -p stop/timeout_seconds svc:/system/zones:default":
+        "svcprop: Couldn't find property `stop/timeout_seconds' for instance `svc:/system/zones:default'.\n"}
+
+
 class Script:
     """`answers` by the command's words, beginning with its name without directory; the longest beginning wins."""
 
@@ -21,6 +31,9 @@ class Script:
         line = " ".join([argv[0].rsplit("/", 1)[1], *argv[1:]])
         self.asked.append(line)
         known = [key for key in self.answers if line == key or line.startswith(key + " ")]
+        ordinary = [said for beginning, said in ORDINARY.items() if f"{line} ".startswith(f"{beginning} ")]
+        if not known and ordinary:
+            return Done(tuple(argv), 1, "", ordinary[0], False, 0.0)
         assert known, f"nobody said what '{line}' answers"
         answer: Any = self.answers[max(known, key=len)]
         if isinstance(answer, list):

@@ -1,5 +1,7 @@
 """The house stands on its floors: who may import whom, and how big a room may get."""
 import ast
+from collections import Counter
+from functools import lru_cache
 from pathlib import Path
 from typing import Iterator, List, Tuple
 
@@ -14,13 +16,34 @@ FLOORS = {
     "core": {"config"},
     "solaris": {"config"},
     "link": {"config", "core", "solaris"},
-    "resource": {"config", "core", "solaris"},
+    "resource": {"control", "config", "core", "solaris"},
     "fence": {"config", "core", "solaris", "link"},
-    "alert": set(),
-    "daemon": {"config", "core", "solaris", "link", "fence", "resource", "alert"},
-    "cli": {"config", "core", "solaris", "link", "fence", "resource"},
-    "method": {"config", "solaris", "resource"},
+    "incident": {"config", "core", "codes"},
+    "alert": {"config", "solaris", "link", "monitor"},
+    "alertd": {"control", "config", "solaris", "resource", "alert", "incident"},
+    "failfast": set(),
+    "witness": {"config", "core", "solaris", "link"},
+    "monitor": {"config", "solaris", "link"},
+    "monitord": {"control", "config", "core", "solaris", "resource", "monitor", "incident"},
+    "daemon": {"peers", "alertd", "monitor", "monitord",
+               "control", "config", "core", "solaris", "link", "fence", "resource", "alert", "failfast", "witness",
+               "incident"},
+    "joining": {"control", "config", "solaris", "link", "resource"},
+    "cli": {"language", "peers", "rehearsal", "monitord",
+            "control", "config", "core", "solaris", "link", "fence", "resource", "joining", "trial", "codes",
+            "monitor", "incident", "alert", "alertd"},
+    "console": {"control", "config", "solaris", "link", "resource", "monitor", "alert", "codes", "daemon", "language"},
+    "rehearsal": {"config", "core", "resource", "incident"},
+    "trial": {"config", "solaris", "resource"},
+    "method": {"control", "config", "solaris", "resource"},
+    "peers": {"config", "control", "link", "resource"},
+    "language": set(),
+    "codes": set(),
+    "control": set(),
     "errors": set(),
+    "kinds": set(),
+    "words": set(),
+    "launch": set(),
     "version": set(),
 }
 #: What a pure decision never touches.
@@ -53,7 +76,7 @@ def test_a_floor_imports_only_floors_below_it(path: Path) -> None:
     floor = floor_of(path)
     if floor == "__init__":
         return
-    allowed = FLOORS[floor] | {floor, "errors", "version"}
+    allowed = FLOORS[floor] | {floor, "errors", "version", *(("kinds", "words") if floor != "kinds" else ())}
     for line, name in imports(path):
         parts = name.split(".")
         if parts[0] == "sundog" and len(parts) > 1:
@@ -78,4 +101,33 @@ def test_every_file_is_one_idea_that_python_3_9_can_read(path: Path) -> None:
     text = path.read_text(encoding="utf-8")
     tree = ast.parse(text, feature_version=(3, 9))
     assert not text.strip() or ast.get_docstring(tree), f"{path.relative_to(TOP)} does not say what it is"
-    assert text.count("\n") <= 420, f"{path.relative_to(TOP)} has {text.count(chr(10))} lines"
+
+
+def test_no_file_has_more_than_400_lines() -> None:
+    lengths = {str(path.relative_to(TOP)): path.read_bytes().count(b"\n")
+               for part in ("lib", "test") for path in sources(TOP / part)}
+    assert {name: lines for name, lines in lengths.items() if lines > 400} == {}
+
+
+def test_no_folder_has_more_than_20_files_unless_each_is_a_type_or_a_command() -> None:
+    counts = Counter(path.parent for part in ("lib", "test") for path in sources(TOP / part))
+    assert {str(folder.relative_to(TOP)): count for folder, count in counts.items() if count > 20
+            and folder.name not in ("resource", "monitor", "fence", "alert", "cli", "commands")} == {}
+
+
+@pytest.mark.parametrize(("package", "largest"), [("sundog", 1), ("sunlab", 2)])
+def test_imports_make_no_circle(package: str, largest: int) -> None:
+    """Those in functions and for type checks count too."""
+    files = {".".join(path.relative_to(TOP / "lib").with_suffix("").parts): path
+             for path in sources(TOP / "lib" / package)}
+    arrows = {name: {one for _, one in imports(path) if one in files} for name, path in files.items()}
+
+    @lru_cache(maxsize=None)
+    def reached(name: str) -> frozenset:
+        seen, new = set(), {name}
+        while new:
+            seen |= new
+            new = {one for last in new for one in arrows[last]} - seen
+        return frozenset(seen)
+    circles = {frozenset(one for one in reached(name) if name in reached(one)) for name in files}
+    assert [sorted(one) for one in circles if len(one) > largest] == []

@@ -1,0 +1,83 @@
+"""How long a change to 200 groups takes on eight lab hosts: PYTHONPATH=test python test/bench/changes.py
+
+Each figure runs from typing `sundog apply --yes` until it has returned and every host has the configuration in force.
+"""
+import argparse
+import os
+import tempfile
+import time
+from contextlib import suppress
+from pathlib import Path
+
+from lab.site import Site, layout
+from sunlab.lab import Lab
+from sunlab.measure import cost
+
+APP = "type: exec, start: /usr/bin/sleep 100000 &, watch: {every: 10m}"
+WATCHED = APP.replace("10m", "20m")
+#: What each change does -> the resources of every group after it.
+CHANGES = {"settings": f"app: {{{WATCHED}}}",
+           "extend": f"app: {{{WATCHED}}}, more: {{{APP}}}",
+           "replace": f"app: {{{WATCHED.replace('100000', '200000')}}}"}
+
+
+def groups(nodes, options, resources):
+    count, start = options.groups, "manual" if options.offline else "automatic"
+    orders = (nodes[number % len(nodes):] + nodes[:number % len(nodes)] for number in range(count))
+    return "groups:\n" + "".join(f"  g{number}: {{nodes: [{', '.join(order)}], start: {start}, "
+                                 f"resources: {{{resources}}}}}\n"
+                                 for number, order in enumerate(orders))
+
+
+def cpu_s(site):
+    """Of all processes that the hosts have had, the lab's SMF included."""
+    spaces, total = {os.readlink(f"/proc/{site.lab.pid(node)}/ns/pid") for node in site.nodes}, 0.0
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        with suppress(OSError):
+            if os.readlink(f"/proc/{pid}/ns/pid") in spaces:
+                total += cost.cpu_s(pid) + cost.children_cpu_s(pid)
+    return total
+
+
+def at_rest(site, offline):
+    states = {one["state"] for one in site.status("n1").get("groups", {}).values()}
+    return states == {"offline" if offline else "online"} and all(site.status(one).get("lease_s") for one in site.nodes)
+
+
+def measure(site, what, text):
+    version = site.status("n1")["config_version"] + 1
+    Path(f"/proc/{site.lab.pid('n1')}/root/var/tmp/new.yaml").write_text(text)
+    load, used_s, began_at = os.getloadavg()[0], cpu_s(site), time.monotonic()
+    site.lab.exec("n1", ["sundog", "apply", "--yes", "/var/tmp/new.yaml"], check=True, timeout=900)
+    for node in site.nodes:
+        site.until(f"{node} has it", lambda node=node: any(f"configuration {version} is in force here" in entry["text"]
+                                                           for entry in site.control(node).log(1000, False)), 300)
+    print(f"{what}: {time.monotonic() - began_at:.1f} s, {cpu_s(site) - used_s:.1f} s of CPU on all hosts "
+          f"({os.cpu_count()} cores, load {load:.1f} before)", flush=True)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--hosts", type=int, default=8)
+    parser.add_argument("--groups", type=int, default=200)
+    parser.add_argument("--timeout", default="20s", help="all hosts share this machine's cores")
+    parser.add_argument("--changes", nargs="+", choices=CHANGES, default=list(CHANGES))
+    parser.add_argument("--offline", action="store_true", help="the groups do not run")
+    options = parser.parse_args()
+    nodes = tuple(f"n{number + 1}" for number in range(options.hosts))
+    with tempfile.TemporaryDirectory() as folder:
+        file, configuration = layout(Path(folder), "change", 141, nodes), Path(folder, "cluster.yaml")
+        head = configuration.read_text().partition("groups:")[0].replace("3s", options.timeout)
+        configuration.write_text(head + groups(nodes, options, f"app: {{{APP}}}"))
+        with Lab.up(file) as lab:
+            site = Site(lab, nodes, "g0")
+            for node in nodes:
+                lab.wait_booted(node, 120)
+            site.start()
+            site.until("the cluster is at rest", lambda: time.sleep(1) or at_rest(site, options.offline), 600)
+            for what in options.changes:
+                measure(site, what, head + groups(nodes, options, CHANGES[what]))
+
+
+if __name__ == "__main__":
+    main()

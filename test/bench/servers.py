@@ -1,0 +1,76 @@
+"""Each monitor against a real server in five states: what it answers, and how long that takes.
+
+usage: python test/bench/servers.py [NAME…]        as root, after bin/bootstrap test
+It installs Debian's servers without starting them as services, and runs each on a private loopback.
+The exit status is 1 if an answer is not the expected one.
+"""
+import signal
+import statistics
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+TOP = Path(__file__).parents[2]
+sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
+PACKAGES = ["mariadb-server", "postfix", "dovecot-imapd", "dovecot-pop3d", "bind9", "tomcat10", "tomcat10-admin"]
+subprocess.run([TOP / "lib/sunlab/packages", "test", *PACKAGES], check=True)
+
+from sundog.kinds import Condition  # noqa: E402
+from sundog.monitor.parts import inside  # noqa: E402
+from sundog.monitor.parts.reserve import Reserve  # noqa: E402
+from unit.monitor.real_servers import SERVERS, private_network, running, zlogin  # noqa: E402
+
+WITHIN_S, HUNG_WITHIN_S, STARTS_S = 5.0, 1.0, 180.0
+SHORT = {Condition.ONLINE: "good", Condition.FAILED: "bad", Condition.UNKNOWN: "unknown"}
+EXPECTED = {"healthy": "good", "healthy, by zlogin": "good", "refusing": "unknown", "hung": "unknown",
+            "hung, long look": "bad", "stopped": "bad"}
+
+
+def main():
+    if set(sys.argv[1:]) - set(SERVERS):
+        sys.exit(f"{__doc__}names: {' '.join(SERVERS)}")
+    unexpected = []
+    print("| monitor | state | answer | time | it says |\n| --- | --- | --- | --- | --- |")
+    for name in sys.argv[1:] or SERVERS:
+        with private_network(), running(SERVERS[name]) as server:
+            for state, found, took_s in states(server):
+                answer = SHORT[found.condition]
+                print(f"| {name} | {state} | {answer} | {took_s * 1000:.0f} ms | {found.detail} |", flush=True)
+                if answer != EXPECTED.get(state, answer) or state == "refusing" and not found.warning:
+                    unexpected.append(f"{name} {state}")
+    sys.exit(f"unexpected: {'; '.join(unexpected)}" if unexpected else 0)
+
+
+def starting(server):
+    """Each different answer up to the first good one, with the time since the start."""
+    seen = set()
+    while time.monotonic() < server.began_at + STARTS_S:
+        found = server.look(WITHIN_S)
+        if found.detail not in seen:
+            seen.add(found.detail)
+            yield "starting", found, time.monotonic() - server.began_at
+        if found.condition is Condition.ONLINE:
+            return
+        time.sleep(0.01)
+
+
+def states(server):
+    def look(within_s=WITHIN_S, **changed):
+        began_at = time.monotonic()
+        return server.look(within_s, **changed), time.monotonic() - began_at
+    yield from starting(server)
+    reserve, inside.ZLOGIN = Reserve(), zlogin(server.top)
+    looks = [look(reserve=reserve) for _ in range(11)]
+    yield "healthy", looks[-1][0], statistics.median(took_s for _, took_s in looks)
+    yield "healthy, by zlogin", *look(zone="web1")
+    yield "refusing", *look(STARTS_S, **server.real.wrong)      # Tomcat compiles its error page first
+    server.signal(signal.SIGSTOP)
+    yield "hung", *look(HUNG_WITHIN_S, reserve=reserve)
+    yield "hung, long look", *look(HUNG_WITHIN_S, again=True)
+    server.end()
+    yield "stopped", *look()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,33 @@
+"""Each usual shape of a cluster in the lab: an owner dies, a standby dies, a resource fails, a host is drained.
+
+usage: python test/bench/shapes.py [--timeout 3s] [SHAPE ...]. As root. A cell has the groups that moved, and the
+seconds until the fault was noticed and all were online. Exit 1 when a shape does not survive.
+"""
+import argparse
+import sys
+import tempfile
+from pathlib import Path
+
+TOP = Path(__file__).parents[2]
+sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
+
+from lab.shapes import play  # noqa: E402
+from simulation.drawn.shapes import FAULTS, SHAPES  # noqa: E402
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--timeout", default="3s", help="timing.timeout of the clusters")
+    parser.add_argument("shapes", nargs="*", metavar="SHAPE", help=", ".join(SHAPES))
+    arguments = parser.parse_args()
+    if not SHAPES.keys() >= set(arguments.shapes):
+        parser.error(f"the shapes are {', '.join(SHAPES)}")
+    print(f"| shape | {' | '.join(FAULTS)} |")
+    for name in arguments.shapes or SHAPES:
+        with tempfile.TemporaryDirectory(prefix="shape-") as folder:
+            cells = play(Path(folder), SHAPES[name], arguments.timeout).values()
+        print(f"| {name} | {' | '.join(f'{moved} in {took_s:.1f} s' for moved, took_s in cells)} |", flush=True)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,33 @@
+"""A client in the lab that asks a web server without a pause, and tells each answer that it missed."""
+import subprocess
+from typing import Any
+
+from sunlab.lab import Lab
+
+_CLIENT = """
+import socket, sys, threading, time
+over, answers = threading.Event(), 0
+threading.Thread(target=lambda: (sys.stdin.read(), over.set()), daemon=True).start()
+while not over.wait(float(sys.argv[3])):
+    try:
+        with socket.create_connection((sys.argv[1], int(sys.argv[2])), 1) as one:
+            one.sendall(b"HEAD / HTTP/1.0\\r\\n\\r\\n")
+            answers += one.recv(100).startswith(b"HTTP/1.0 200")
+    except OSError as error:
+        print("missed at", time.strftime("%T"), error)
+print("answers:", answers)
+"""
+
+
+def asking(lab: Lab, node: str, address: str, port: int, every_s: float = 0.05) -> "subprocess.Popen[Any]":
+    """Begin to ask, from a node."""
+    return lab.popen(node, ["/usr/bin/python3", "-c", _CLIENT, address, str(port), str(every_s)],
+                     stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+
+def missed(client: "subprocess.Popen[Any]") -> str:
+    """End it; what it missed, "" for nothing."""
+    said, _ = client.communicate("", timeout=10)
+    lost, _, answers = str(said).rpartition("answers: ")
+    assert int(answers) > 20, said
+    return lost

@@ -1,0 +1,64 @@
+"""Lab hosts on which a test runs the SMF methods of resources itself."""
+import time
+from pathlib import Path
+from typing import Callable, Optional, Sequence
+
+from sundog.solaris.run import Done
+from sundog.solaris.smf import SVCCFG
+from sunlab.lab import Lab
+
+METHOD = "/lib/svc/method/sundog-resource"
+COORDINATOR = "svc:/system/sundog/coordinator:default"
+PERMITS = "/usr/bin/python3 /opt/permits.py /var/run/sundog/control /var/run/sundog/force /var/tmp/asked"
+
+
+class Site:
+    def __init__(self, lab: Lab) -> None:
+        self.lab = lab
+
+    def sh(self, node: str, line: str) -> str:
+        return self.lab.exec(node, ["/bin/sh", "-c", line], timeout=60).stdout.strip()
+
+    def method(self, node: str, words: str) -> int:
+        """Exit status of the method, as svc.startd would see it."""
+        return self.lab.exec(node, ["/bin/sh", "-c", f"SMF_FMRI=svc:/test {METHOD} {words}"], check=False,
+                             timeout=90).returncode
+
+    def run_on_n2(self, argv: Sequence[str], *, timeout_s: float = 60, input: Optional[str] = None) -> Done:
+        """As sundog.solaris.run; a file that svccfg is to read goes along."""
+        if argv[0] == SVCCFG:
+            text = input if argv[2] == "-" else Path(argv[2]).read_text()
+            argv, input = ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"], text
+        done = self.lab.exec("n2", argv, check=False, timeout=timeout_s, input=input)
+        return Done(tuple(argv), done.returncode, done.stdout, done.stderr, False, 0.0)
+
+    def until(self, claim: Callable[[], bool], within_s: float = 20.0) -> None:
+        until = time.monotonic() + within_s
+        while not claim():
+            assert time.monotonic() < until
+            time.sleep(0.05)
+
+    def crash(self, node: str) -> None:
+        self.lab.kill(node)
+        self.lab.boot(node)
+        self.wait_back(node)
+
+    def wait_back(self, node: str) -> None:
+        self.lab.wait_booted(node, 60)
+        self.until(lambda: self.lab.exec(node, ["test", "-S", "/var/run/sundog/control"], check=False).returncode == 0)
+
+    def take(self, node: str, zone: str) -> None:
+        """Start the pool by force, and the zone on it."""
+        self.sh(node, "touch /var/run/sundog/force")
+        for words in ("zpool start group=g resource=d pool=tank", f"zone start group=g resource=z {zone}"):
+            assert self.method(node, words) == 0, self.sh(node, "tail -1 /var/tmp/asked")
+        assert self.method(node, f"zone probe {zone}") == 0
+
+    def permits(self, node: str) -> None:
+        """Put the permit server in the coordinator's place, under SMF."""
+        self.sh(node, f"""mkdir -p /var/run/sundog
+svccfg -s {COORDINATOR.rpartition(':')[0]} setprop start/exec = astring: '"{PERMITS}"'
+svccfg -s {COORDINATOR.rpartition(':')[0]} delpg failfast
+svcadm refresh {COORDINATOR}
+svcadm enable {COORDINATOR}""")
+        self.until(lambda: self.lab.exec(node, ["test", "-S", "/var/run/sundog/control"], check=False).returncode == 0)

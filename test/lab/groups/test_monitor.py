@@ -1,0 +1,73 @@
+"""The monitor on a lab host: it comes up with the coordinator, sees what goes wrong, and stays away when told to."""
+from pathlib import Path
+from typing import Any, Dict, Iterator
+
+import pytest
+
+from lab.site import COORDINATOR, Site, layout
+from sunlab.lab import Lab
+from unit.daemon.linked.test_links import task
+
+pytestmark = pytest.mark.lab
+MONITOR = "svc:/system/sundog/monitor:default"
+PROBE = """test -e /var/tmp/hangs && sleep 100
+test -e /var/tmp/ill && { echo refused; exit 1; }
+echo serves
+"""
+ALERTS = 'alerts: {file: {type: command, run: "/usr/bin/cat >> /var/tmp/told"}}'
+SERVER = ("exec, start: /usr/bin/sleep 100000 &, probe: /usr/bin/sh /opt/probe, watch: {every: 1s, within: 1s}")
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
+    folder: Path = tmp_path_factory.mktemp("monitor")
+    with Lab.up(layout(folder, "mon", 83, ("n1",), server=SERVER, files={"/opt/probe": PROBE}, more=ALERTS)) as lab:
+        lab.wait_booted("n1", 60)
+        site = Site(lab, ("n1",))
+        site.start()
+        site.until("the group is online", lambda: site.owner("n1") == "n1")
+        yield site
+
+
+def watch(site: Site) -> Dict[str, Any]:
+    found = site.status("n1").get("groups", {}).get("tcp", {}).get("watch", {})
+    return {name: row["state"] for name, row in found.items()}
+
+
+def test_the_monitor_comes_up_with_the_coordinator_and_finds_all_well(site: Site) -> None:
+    site.until("all is well", lambda: watch(site) == {"server": "good", "ip": "good"}, 30)
+    assert site.sh("n1", f"svcprop -c -p sundog/begun {MONITOR}") == "true\n"
+
+
+def test_a_probe_command_that_hangs_could_not_tell_and_one_that_fails_says_no(site: Site) -> None:
+    site.sh("n1", "touch /var/tmp/hangs")
+    site.until("it could not tell", lambda: watch(site).get("server") == "unknown", 15)
+    site.sh("n1", "touch /var/tmp/ill; rm /var/tmp/hangs")
+    site.until("it is ill, and restarted", lambda: "server of group tcp is restarted on n1: refused" in
+               site.sh("n1", "sundog log --local -n 50"), 15)
+    site.sh("n1", "rm /var/tmp/ill")
+    site.until("it is well", lambda: watch(site).get("server") == "good", 15)
+    site.until("somebody is told", lambda: "tcp serves again on n1" in site.sh("n1", "cat /var/tmp/told", False), 20)
+    assert '"cause": "refused"' in site.sh("n1", "sundog incident show --json")
+
+
+def test_the_tasks_on_the_log_and_on_alerts(site: Site) -> None:
+    assert site.sh("n1", " && ".join(task("Read the log of all hosts"))).count("backup begins") == 2
+    assert "file: sent" in site.sh("n1", " && ".join(task("Try the alerts")))
+    assert site.control("n1").ask(op="alert-test")["alerts"][0]["ok"]
+    assert site.sh("n1", "cat /var/tmp/told").count("site: this is a test of alert file") == 2
+
+
+def test_an_address_that_is_deleted_is_back_at_once(site: Site) -> None:
+    """Long before its next turn: the routing socket tells."""
+    name = site.sh("n1", "ipadm show-addr -p -o addrobj,addr | grep 10.83.0.100").partition(":")[0]
+    site.sh("n1", f"ipadm delete-addr {name}")
+    site.until("it is back", lambda: name in site.sh("n1", "ipadm show-addr -p -o addrobj"), 8)
+
+
+def test_who_disables_the_monitor_is_told_in_each_status_what_that_means(site: Site) -> None:
+    site.sh("n1", f"svcadm disable {MONITOR}")
+    site.until("nobody looks", lambda: watch(site) == {"server": "waiting", "ip": "waiting"}, 15)
+    assert "svcadm enable system/sundog/monitor" in site.sh("n1", "sundog status --json")
+    site.sh("n1", f"svcadm restart {COORDINATOR}; svcadm enable {MONITOR}")
+    site.until("all is well", lambda: watch(site) == {"server": "good", "ip": "good"}, 30)

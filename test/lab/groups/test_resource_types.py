@@ -1,0 +1,382 @@
+"""Every resource type on real lab hosts, by the methods that SMF runs: start, stop and probe, each twice."""
+import json
+import os
+import re
+from pathlib import Path
+from typing import Iterator
+
+import pytest
+
+from lab.groups.methods_site import METHOD, Site
+from lab.two_hosts import write_fsynced
+from sundog.config.load import parse
+from sundog.daemon.groups.host import ThisHost
+from sundog.resource import parameters
+from sundog.resource.parts.instances import batch, deletion
+from sundog.solaris.host import Host
+from sundog.solaris.smf import SVCCFG
+from sunlab.lab import Lab
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
+
+HERE = Path(__file__).parents[1]
+LAB = """
+lab: res{number}
+networks:
+  public: {{subnet: 10.79.0.0/24}}
+disks:
+  c0t1d0s0: {{size: 96M}}
+  c0t2d0s0: {{size: 64M}}
+nodes:
+  n1: {{addresses: {{public: 10.79.0.1/24}}}}
+  n2: {{addresses: {{public: 10.79.0.2/24}}}}
+  n3: {{addresses: {{public: 10.79.0.3/24}}, platform: solaris11.4}}
+  n4: {{addresses: {{public: 10.79.0.4/24}}, platform: solaris11.4}}
+files:
+  /opt/permits.py: {permits}
+  /etc/sundog/files/web1.cfg: {zone}
+  /etc/sundog/files/web3.cfg: {other}
+  /etc/sundog/files/web4.cfg: {alone}
+"""
+ZONE = "create -b\nset zonepath=/tank/web1\nset brand=sparse\nset autoboot=false\nset ip-type=shared\n"
+OTHER = "create -b\nset zonepath=/tank/web3\nset autoboot=false\nset ip-type=shared\n"
+ALONE = ("create\nset zonepath=/tank/web4\nset autoboot=false\nselect anet linkname=net0\n"
+         "set allowed-address=10.79.0.106/24\nend\n")
+ASK = "python3 -c 'import socket; print(socket.create_connection((\"{}\", 80), 5).recv(9))' 2>&1 || true"
+LISTEN = """zlogin {} 'python3 -c "
+import socket
+x = socket.socket(); x.bind((\\"\\", 80)); x.listen(9)
+while True: x.accept()[0].send(b\\"hello\\")" < /dev/null > /dev/null 2>&1 &'"""
+CLUSTER = """
+cluster: shop
+nodes: {n1: {addresses: [10.79.0.1]}, n2: {addresses: [10.79.0.2]}}
+links: {public: {type: lan, network: 10.79.0.0/24}}
+groups:
+  app:
+    nodes: [n1, n2]
+    resources:
+      server: {type: exec, start: '/usr/bin/sleep 10000 > "$HOME/x" & echo $! > /var/tmp/pid'}
+      ip:     {type: floating-ip, address: 10.79.0.101/24, needs: [server]}
+"""
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
+    folder = tmp_path_factory.mktemp("resources")
+    (folder / "web1.cfg").write_text(ZONE)
+    (folder / "web3.cfg").write_text(OTHER)
+    (folder / "web4.cfg").write_text(ALONE)
+    (folder / "lab.yaml").write_text(LAB.format(number=os.getpid() % 100000, permits=HERE / "permits.py",
+                                                zone=folder / "web1.cfg", other=folder / "web3.cfg",
+                                                alone=folder / "web4.cfg"))
+    with Lab.up(folder / "lab.yaml") as lab:
+        for node in lab.spec.nodes:
+            lab.wait_booted(node, 60)
+        site = Site(lab)
+        for node in lab.spec.nodes:
+            site.permits(node)
+        site.sh("n1", "zpool create -o cachefile=none tank /dev/dsk/c0t1d0s0 && zpool export tank")
+        yield site
+
+
+def both_ways(site: Site, node: str, kind: str, words: str) -> None:
+    """Started twice it is online, stopped twice it is not."""
+    for method, online in (("start", True), ("start", True), ("stop", False), ("stop", False)):
+        assert site.method(node, f"{kind} {method} group=g resource=r {words}") == 0
+        assert (site.method(node, f"{kind} probe {words}") == 0) is online
+
+
+@pytest.mark.parametrize("node", ["n1", "n3"])
+def test_the_hosts_of_the_lab_are_as_the_product_assumes_a_host(site: Site, node: str) -> None:
+    site.sh(node, "zpool import -f -o cachefile=none tank")
+    done = site.lab.exec(node, ["/usr/sbin/sundog", "check", "--here", "--json"], check=False, timeout=60)
+    site.sh(node, "zpool export tank")
+    answer = json.loads(done.stdout)
+    assert answer["host"] == answer["host_warnings"] == []
+    assert done.returncode == 0 and len(answer["assumptions"]) > 30
+
+
+def test_an_address_comes_and_goes_and_clients_reach_it(site: Site) -> None:
+    words = "address=10.79.0.100/24"
+    both_ways(site, "n1", "floating-ip", words)
+    assert site.method("n1", f"floating-ip start group=g resource=r {words}") == 0
+    assert "ttl" in site.sh("n2", "ping -c 1 -W 5 10.79.0.100")
+    assert site.method("n2", f"floating-ip start group=g resource=r {words}") == 1
+    assert "10.79.0.100" not in site.sh("n2", "ipadm show-addr")
+    assert site.method("n1", f"floating-ip stop group=g resource=r {words}") == 0
+    both_ways(site, "n2", "floating-ip", words)
+
+
+def test_another_machine_that_answers_for_an_address_is_told_of(site: Site) -> None:
+    for words in ("address=10.79.0.100/24", "address=fd00:79::100/64 interface=net0"):
+        address = words[8:].partition("/")[0]
+        assert site.method("n1", f"floating-ip start group=g resource=r {words}") == 0
+        probe = f"rm -rf /var/run/sundog/addresses; {METHOD} floating-ip probe {words}"
+        assert "another machine" not in site.sh("n1", probe)
+        # As a machine does that asks nobody before it takes an address.
+        site.sh("n2", f"/sbin/ip address add {words[8:].partition(' ')[0]} dev net0 nodad")
+        try:
+            assert f"answers for {address} too" in site.sh("n1", probe)
+        finally:
+            site.sh("n2", f"/sbin/ip address del {words[8:].partition(' ')[0]} dev net0")
+            assert site.method("n1", f"floating-ip stop group=g resource=r {words}") == 0
+
+
+def test_a_host_that_would_take_the_address_away_and_one_that_hears_two_owners_are_unfit(site: Site) -> None:
+    look = ("PYTHONPATH=/usr/lib/sundog/lib python3 -c 'from sundog.config.fields import Cidr; from sundog.resource "
+            "import floating_ip as f; from sundog.solaris.host import Host; print(f.preflight(Host(), "
+            "f.Params(Cidr(\"10.79.0.107/24\"))))'; rm -rf /var/run/sundog/addresses")
+    assert site.sh("n3", look) == "[]"
+    site.sh("n3", "netadm enable -p ncp Automatic")
+    assert "profile Automatic is reactive" in site.sh("n3", look)
+    site.sh("n3", "netadm enable -p ncp DefaultFixed")
+    for node in ("n1", "n2"):
+        site.sh(node, "/sbin/ip address add 10.79.0.107/24 dev net0")
+    assert "two machines answer for 10.79.0.107" in site.sh("n3", look)
+    for node in ("n1", "n2"):
+        site.sh(node, "/sbin/ip address del 10.79.0.107/24 dev net0")
+
+
+def test_an_ipv6_address_comes_and_goes(site: Site) -> None:
+    both_ways(site, "n1", "floating-ip", "address=fd00:79::100/64 interface=net0")
+
+
+def test_a_pool_moves_and_is_forced_only_by_a_permit(site: Site) -> None:
+    both_ways(site, "n1", "zpool", "pool=tank")
+    start = "zpool start group=g resource=r pool=tank"
+    assert site.method("n1", start) == 0
+    site.lab.kill("n1")
+    assert site.method("n2", start) == 1
+    assert site.method("n2", "zpool probe pool=tank") == 1
+    site.sh("n2", "touch /var/run/sundog/force")
+    try:
+        assert site.method("n2", start) == 0
+        assert site.method("n2", "zpool probe pool=tank") == 0
+    finally:
+        site.sh("n2", "rm /var/run/sundog/force")
+        site.lab.boot("n1")
+        site.lab.wait_booted("n1", 60)
+    assert site.method("n1", "zpool probe pool=tank") == 1
+    assert site.method("n2", "zpool stop group=g resource=r pool=tank") == 0
+
+
+def test_an_older_pool_of_the_same_name_is_never_taken_for_the_groups(site: Site) -> None:
+    known, words = "/var/run/sundog/force.known", "zpool start group=g resource=r pool=tank"
+    other = site.sh("n1", "zpool create -o cachefile=none tank c0t2d0s0; zpool list -H -o guid tank; zpool export tank")
+    ours = (set(re.findall(r"id: (\d+)", site.sh("n2", "zpool import"))) - {other}).pop()
+    look = ("PYTHONPATH=/usr/lib/sundog/lib python3 -c 'from sundog.resource import zpool; from sundog.solaris.host "
+            "import Host; print(zpool.preflight(Host(), zpool.Params(\"tank\"), {\"pool tank\": \"%s\"}))'")
+    try:
+        assert site.method("n2", words) == 96
+        assert "several pools tank" in site.sh("n2", "tail -1 /var/tmp/asked")
+        assert site.sh("n2", look % ours) == "[]"
+        site.sh("n2", f"""echo '{{"pool tank": "{ours}"}}' > {known}""")
+        assert site.method("n2", words) == 0
+        assert site.sh("n2", "zpool list -H -o guid tank") == ours
+        assert f"/var/sundog/pools/{ours}/c0t1d0s0" in site.sh("n2", "zpool status tank")
+        assert site.method("n2", "zpool stop group=g resource=r pool=tank") == 0
+        assert f"its GUID is {other}" in site.sh("n2", look % 123) or f"its GUID is {ours}" in site.sh("n2", look % 123)
+        site.sh("n2", f"""echo '{{"pool tank": "123"}}' > {known}""")
+        assert site.method("n2", words) == 96
+        assert "sundog group accept" in site.sh("n2", "tail -1 /var/tmp/asked")
+    finally:
+        site.sh("n2", f"rm -f {known}")
+        site.sh("n1", f"zpool import {other} && zpool destroy tank")
+
+
+def test_a_busy_pool_is_not_exported_and_says_so(site: Site) -> None:
+    words = "group=g resource=r pool=tank"
+    assert site.method("n2", f"zpool start {words}") == 0
+    pid = site.sh("n2", "cd /tank; sleep 1000 > /dev/null 2>&1 & echo $!")
+    assert site.method("n2", f"zpool stop {words}") == 1
+    assert "a file system of it is in use" in site.sh("n2", "tail -1 /var/tmp/asked")
+    assert site.method("n2", "zpool probe pool=tank") == 0
+    site.sh("n2", f"kill {pid}")
+    assert site.method("n2", f"zpool stop {words}") == 0
+
+
+def test_a_start_mounts_what_is_not_mounted(site: Site) -> None:
+    words = "group=g resource=r pool=tank"
+    assert site.method("n2", f"zpool start {words}") == 0
+    site.sh("n2", "zfs create tank/a || zfs list tank/a; zfs unmount tank/a")
+    assert site.method("n2", f"zpool start {words}") == 0
+    assert site.sh("n2", "zfs get -H -o value mounted tank/a") == "yes"
+    assert site.method("n2", f"zpool stop {words}") == 0
+
+
+def test_a_zone_is_configured_attached_booted_and_moves(site: Site) -> None:
+    pool, words = "group=g resource=d pool=tank", "zone=web1 config=/etc/sundog/files/web1.cfg"
+    assert site.method("n2", f"zpool start {pool}") == 0
+    assert site.method("n2", f"zone start group=g resource=z {words}") == 1       # never installed
+    site.sh("n2", "zoneadm -z web1 install && zoneadm -z web1 detach")
+    both_ways(site, "n2", "zone", words)
+    assert site.method("n2", f"zpool stop {pool}") == 0
+    site.until(lambda: site.lab.exec("n1", ["test", "-S", "/var/run/sundog/control"], check=False).returncode == 0)
+    assert site.method("n1", f"zpool start {pool}") == 0
+    both_ways(site, "n1", "zone", words)
+    assert site.method("n1", f"zpool stop {pool}") == 0
+
+
+def test_a_server_in_a_zone_is_reached_through_an_address_of_the_zone_only(site: Site) -> None:
+    pool, words = "group=g resource=d pool=tank", "zone=web1 config=/etc/sundog/files/web1.cfg"
+    address = "group=g resource=i address=10.79.0.105/24"
+    for line in (f"zpool start {pool}", f"zone start group=g resource=z {words}", f"floating-ip start {address}"):
+        assert site.method("n1", line) == 0, site.sh("n1", "tail -1 /var/tmp/asked")
+    site.sh("n1", LISTEN.format("web1"))
+    assert "ttl" in site.sh("n2", "ping -c 1 -W 5 10.79.0.105")
+    assert "refused" in site.sh("n2", ASK.format("10.79.0.105"))
+    assert site.method("n1", f"floating-ip start {address} zone=web1") == 0
+    site.until(lambda: "hello" in site.sh("n2", ASK.format("10.79.0.105")))
+    # The address goes with its zone, and comes again.
+    site.sh("n1", "zoneadm -z web1 reboot")
+    assert site.method("n1", f"floating-ip probe {address} zone=web1") == 1
+    both_ways(site, "n1", "floating-ip", "address=10.79.0.105/24 zone=web1")
+    for line in (f"zone stop group=g resource=z {words}", f"zpool stop {pool}"):
+        assert site.method("n1", line) == 0
+
+
+def test_a_zone_whose_pool_somebody_took_away_is_stopped_and_starts_again(site: Site) -> None:
+    pool, words = "group=g resource=d pool=tank", "group=g resource=z zone=web1 config=/etc/sundog/files/web1.cfg"
+    assert site.method("n1", f"zpool start {pool}") == site.method("n1", f"zone start {words}") == 0
+    site.sh("n1", "zoneadm -z web1 halt && zpool export tank")
+    assert ":web1:installed:" in site.sh("n1", "zoneadm list -cp")
+    assert site.method("n1", f"zone stop {words}") == 0
+    assert ":web1:configured:" in site.sh("n1", "zoneadm list -cp")
+    for line in (f"zpool start {pool}", f"zone start {words}", f"zone stop {words}", f"zpool stop {pool}"):
+        assert site.method("n1", line) == 0, site.sh("n1", "tail -1 /var/tmp/asked")
+
+
+def test_a_zone_on_a_full_pool_starts_again(site: Site) -> None:
+    """zfs-fuse refuses `zfs set` then, and so the detach; illumos lets it use what it keeps back (dsl_synctask.h)."""
+    pool, words = "group=g resource=d pool=tank", "zone=web1 config=/etc/sundog/files/web1.cfg"
+    assert site.method("n1", f"zpool start {pool}") == site.method("n1", f"zone start group=g resource=z {words}") == 0
+    site.sh("n1", "dd if=/dev/zero of=/tank/full bs=64k 2> /dev/null; true")
+    try:
+        assert "pool tank is full" in site.sh("n1", f"{METHOD} zpool probe pool=tank")
+        both_ways(site, "n1", "zone", words)
+    finally:
+        site.sh("n1", "rm /tank/full; sync")
+    assert site.method("n1", f"zpool stop {pool}") == 0
+
+
+def test_a_zone_goes_on_after_each_crash_of_its_owner_on_the_other_host_and_on_the_same(site: Site) -> None:
+    zone, root = "zone=web1 config=/etc/sundog/files/web1.cfg", "/tank/web1/root/root"
+    site.sh("n1", "zpool import -f -o cachefile=none tank && { test -d /tank/web1 || { zonecfg -z web1 -f "
+                  "/etc/sundog/files/web1.cfg && zoneadm -z web1 install && zoneadm -z web1 detach; }; } && "
+                  "zpool export tank")
+    for number, node in enumerate(("n1", "n2", "n2", "n1", "n2")):
+        site.take(node, zone)
+        assert site.sh(node, f"ls {root} | grep -c crash; touch {root}/crash{number}; sync") == str(number)
+        # As beadm(8) does it for the zones of a host that is updated.
+        site.sh(node, f"zfs snapshot tank/web1/ROOT/zbe@{number} && zfs clone -o canmount=noauto "
+                f"-o org.opensolaris.libbe:active=on -o org.opensolaris.libbe:parentbe={node}-new "
+                f"tank/web1/ROOT/zbe@{number} tank/web1/ROOT/zbe-{number}")
+        site.crash(node)
+
+
+def test_a_zone_that_solaris_finds_unavailable_after_a_crash_is_attached_and_booted(site: Site) -> None:
+    zone = "zone=web3 config=/etc/sundog/files/web3.cfg"
+    site.sh("n3", "zpool import -f -o cachefile=none tank && zonecfg -z web3 -f /etc/sundog/files/web3.cfg && "
+                  "zoneadm -z web3 install && zoneadm -z web3 detach")
+    site.take("n3", zone)
+    site.crash("n3")
+    site.until(lambda: site.sh("n3", "zoneadm -z web3 list -p").split(":")[2] == "unavailable")
+    assert site.method("n3", f"zone stop group=g resource=z {zone}") == 0
+    site.take("n3", zone)
+    for words in (f"zone stop group=g resource=z {zone}", "zpool stop group=g resource=d pool=tank"):
+        assert site.method("n3", words) == 0
+
+
+def test_the_address_of_a_zone_with_a_stack_of_its_own_is_watched_there(site: Site) -> None:
+    pool, words = "group=g resource=d pool=tank", "zone=web4 config=/etc/sundog/files/web4.cfg"
+    address = "group=g resource=i address=10.79.0.106/24 zone=web4"
+    assert site.method("n3", f"zpool start {pool}") == 0
+    site.sh("n3", "zonecfg -z web4 -f /etc/sundog/files/web4.cfg && zoneadm -z web4 install && zoneadm -z web4 detach")
+    assert site.method("n3", f"floating-ip start {address}") == 1
+    assert "needs: [zone]" in site.sh("n3", "tail -1 /var/tmp/asked")
+    assert site.method("n3", f"zone start group=g resource=z {words}") == 0
+    site.sh("n3", LISTEN.format("web4"))
+    assert site.method("n3", f"floating-ip start {address}") == site.method("n3", f"floating-ip probe {address}") == 0
+    site.until(lambda: "hello" in site.sh("n2", ASK.format("10.79.0.106")))
+    for line in (f"floating-ip stop {address}", f"zone stop group=g resource=z {words}", f"zpool stop {pool}"):
+        assert site.method("n3", line) == 0
+    assert site.method("n3", f"floating-ip probe {address}") == 1
+
+
+def test_a_zone_of_solaris_goes_to_and_fro_with_its_newest_data_and_one_boot_environment(site: Site) -> None:
+    """By moves and by crashes, in every order of two; each attach is as Oracle's own cluster does it."""
+    zone = "zone=web3 config=/etc/sundog/files/web3.cfg"
+    site.sh("n3", "zpool import -f -o cachefile=none tank && { test -d /tank/web3 || { zonecfg -z web3 -f "
+                  "/etc/sundog/files/web3.cfg && zoneadm -z web3 install && zoneadm -z web3 detach; }; } && "
+                  "zpool export tank")
+    for number in range(6):
+        node = f"n{3 + number % 2}"
+        site.wait_back(node)
+        site.take(node, zone)
+        assert site.sh(node, "cd /tank/web3/root/root && ls went* | wc -l") == str(number)
+        assert site.sh(node, "zfs list -H -r -o name tank/web3 | grep -c 'ROOT/[^/]*$'") == "1"
+        write_fsynced(site.lab, node, f"/tank/web3/root/root/went{number}", "here")
+        if number % 4 < 2:
+            site.lab.kill(node)
+            site.lab.boot(node)
+        else:
+            for words in (f"zone stop group=g resource=z {zone}", "zpool stop group=g resource=d pool=tank"):
+                assert site.method(node, words) == 0
+
+
+def test_a_service_of_the_host_is_switched_until_the_next_boot(site: Site) -> None:
+    both_ways(site, "n2", "service", "fmri=svc:/system/zones:default")
+    assert site.sh("n2", "svcprop -c -p general/enabled svc:/system/zones:default") == "false"
+
+
+def test_the_instances_of_a_configuration_work_under_smf_and_can_be_written_twice(site: Site) -> None:
+    cluster = parse(CLUSTER, name="test", types=parameters(), files={})
+    server, ip, group = (f"svc:/system/sundog/{name}" for name in (
+        "resource/exec:app.server", "resource/floating-ip:app.ip", "group:app"))
+    for existing in (set(), {server, ip, group}):
+        site.lab.exec("n2", ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"],
+                      input=batch(cluster, existing))
+        assert site.sh("n2", f"svcs -H -o state {server} {ip} {group}").split() == ["disabled"] * 3
+
+    def state(fmri: str) -> str:
+        return site.sh("n2", f"svcs -H -o state {fmri}")
+    site.sh("n2", f"svcadm enable -t {server} {ip} {group}")
+    site.until(lambda: state(group) == "online")
+    assert "10.79.0.101" in site.sh("n2", "ipadm show-addr")
+    pid = site.sh("n2", "cat /var/tmp/pid")
+    site.sh("n2", f"kill -9 {pid}")
+    site.until(lambda: site.sh("n2", "cat /var/tmp/pid") != pid and state(group) == "online")
+    site.sh("n2", f"svcadm disable -t {server} {ip} {group}")
+    site.until(lambda: [state(one) for one in (server, ip, group)] == ["disabled"] * 3)
+    assert "10.79.0.101" not in site.sh("n2", "ipadm show-addr")
+    assert site.lab.exec("n2", ["/bin/sh", "-c", "kill -0 $(cat /var/tmp/pid)"], check=False).returncode != 0
+    empty = parse(CLUSTER[:CLUSTER.index("groups:")], name="test", types=parameters(), files={})
+    site.lab.exec("n2", ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"],
+                  input=batch(empty, {server, ip, group}))
+    assert "sundog/resource" not in site.sh("n2", "svcs -a -H -o fmri")
+
+
+def test_instances_that_svccfg_had_not_finished_when_it_was_killed_are_made_anew(site: Site) -> None:
+    cluster = parse(CLUSTER, name="test", types=parameters(), files={})
+    host = ThisHost()
+    host.host = Host(site.run_on_n2)
+    whole = batch(cluster, set()).splitlines(keepends=True)
+    for lines in (2, 4, 10, whole.index("refresh\n"), len(whole) - 2):
+        assert site.run_on_n2([SVCCFG, "-f", "-"], input="".join(whole[:lines])).ok
+        host.apply(cluster)
+        host.apply(cluster)
+        made = host.states()
+        assert len(made) == 3 and all(site.sh("n2", f"svcprop -p needs/entities {fmri}") for fmri in made)
+        assert site.run_on_n2([SVCCFG, "-f", "-"], input=deletion(made.keys())).ok
+
+
+def test_a_server_with_a_session_of_its_own_is_ended_with_the_start_that_fails(site: Site) -> None:
+    command = "'/usr/bin/setsid /usr/bin/sleep 12345 & echo up >> /var/tmp/starts; /usr/bin/sleep 0.2; exit 1'"
+    text = CLUSTER[:CLUSTER.index("      server:")] + f"      server: {{type: exec, start: {command}}}\n"
+    server = "svc:/system/sundog/resource/exec:app.server"
+    site.lab.exec("n2", ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"],
+                  input=batch(parse(text, name="test", types=parameters(), files={}), set()))
+    site.sh("n2", f"svcadm enable -t {server}")
+    site.until(lambda: site.sh("n2", f"svcs -H -o state {server}") == "maintenance")
+    assert site.sh("n2", "cat /var/tmp/starts").split() == ["up"] * 3
+    assert site.lab.exec("n2", ["pgrep", "-x", "sleep"], check=False).stdout == ""

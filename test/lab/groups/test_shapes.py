@@ -1,0 +1,11 @@
+"""One shape with its four faults on lab hosts; test/bench/shapes.py runs all six."""
+import pytest
+
+from lab.shapes import play
+from simulation.drawn.shapes import SHAPES
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(280)]
+
+
+def test_two_active_hosts_survive_each_fault(tmp_path):
+    assert play(tmp_path, SHAPES["active-active"])["host drained"][0]

@@ -1,0 +1,92 @@
+"""A single host as docs/single.md sets it up, and the host monitors against the lab's commands."""
+import json
+
+import pytest
+
+from lab.single_host import blocks, single_host
+from sunlab.image import VENV
+
+pytestmark = pytest.mark.lab
+#: One process asks many monitors: a command for each would take most of the test's time.
+ASK = """import json, sys
+sys.path.insert(0, "/usr/lib/sundog/lib")
+from sundog.monitord.query import tried
+print(json.dumps([tried(spec) for spec in json.load(sys.stdin)]))
+"""
+
+
+def hurried(text):
+    for kind in ("http", "disk", "faults"):
+        text = text.replace(f"type: {kind},", f"type: {kind}, every: 1s,")
+    return text
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    with single_host(tmp_path_factory.mktemp("single"), hurried) as host:
+        host.until("all is good", lambda: {host.states().get(one) for one in ("page", "data", "hardware")} == {"good"})
+        yield host
+
+
+def asked(site, zone="", within_s=60, **monitors):
+    """Type -> its parameters; type -> "state: said; warning"."""
+    site.put("/var/tmp/ask.py", ASK)
+    site.put("/var/tmp/specs", json.dumps([{"type": kind.replace("_", "-"), "params": params, "zone": zone,
+                                            "within_s": within_s} for kind, params in monitors.items()]))
+    answers = json.loads(site.sh("n1", f"{VENV}/bin/python /var/tmp/ask.py < /var/tmp/specs"))
+    return {kind: "{state}: {said}; {warning}".format(**one) for kind, one in zip(monitors, answers)}
+
+
+def not_good(answers):
+    return {kind: text for kind, text in answers.items() if not text.startswith("good")}
+
+
+def test_a_fault_of_the_host_is_shown_until_it_is_repaired(site):
+    site.sh("n1", "fmadm sunlab-inject fault.memory.dimm GMCA-8000-YN Major mem:///dimm=0 errors")
+    site.until("it is bad", lambda: site.states()["hardware"] == "bad")
+    shown = site.sh("n1", "sundog status", check=False)
+    assert "single host office" in shown and "GMCA-8000-YN (major)" in shown and "no other host" not in shown
+    site.sh("n1", "fmadm repaired mem:///dimm=0")
+    site.until("it is good", lambda: site.states()["hardware"] == "good")
+
+
+def test_host_monitors_read_the_commands_of_a_host_and_a_zone_while_the_coordinator_stands_still(site):
+    coordinator, boot = site.pid("n1"), site.lab.pid("n1")
+    site.sh("n1", f"kill -STOP {coordinator}")
+    try:
+        site.sh("n1", "zpool create -f -o cachefile=none shop c0t1d0s0\n"
+                "zonecfg -z web1 'create -b; set zonepath=/shop/web1; set brand=sparse; set ip-type=shared'\n"
+                "zoneadm -z web1 install; zoneadm -z web1 boot\n"
+                "ipadm delete-addr net1/v4; ipadm delete-addr net2/v4; ipadm create-ipmp -i net1,net2 ipmp0")
+        both = {"swap": {}, "process_table": {}, "descriptors": {}, "zombies": {}, "disk": {"write": "/etc"},
+                "root_disk": {"pool": "shop"}, "ping": {"targets": "127.0.0.1,"}}
+        site.lab.unplug("n1", "net2")
+        host = asked(site, **both, memory={}, pool={"pool": "shop"}, ipmp={"interface": "ipmp0"}, nic={"link": "net2"},
+                     process={"name": "python3"})
+        assert not_good(host) == {"nic": "bad: link net2 is down; "}
+        assert "unusable: net2" in host["ipmp"] and "a read of /dev/rdsk/c0t1d0s0 took" in host["root_disk"]
+        zone = asked(site, "web1", console={}, **both, process={"name": "zfs-fuse"})
+        assert not_good(zone) == {"process": "bad: 0 processes zfs-fuse run, not 1; "}
+        assert "shows its login prompt" in zone["console"]
+    finally:
+        site.sh("n1", f"kill -CONT {coordinator}")
+    site.until("it leads again", lambda: site.status("n1").get("leader") and site.owner("n1"))
+    assert site.lab.pid("n1") == boot
+
+
+def test_nothing_is_restarted_while_the_monitor_is_frozen_or_the_resource_suspended(site):
+    (freeze, thaw), (suspend, resume) = (blocks("tasks.md", task)[0].splitlines()
+                                         for task in ("Keep a monitor from acting", "Work on one resource"))
+    server = site.sh("n1", "cat /var/tmp/pid")
+    site.sh("n1", f"{freeze}\nrmdir /var/tmp/pages")
+    site.until("the page is bad", lambda: site.states()["page"] == "bad")
+    site.sh("n1", f"{suspend}\n{thaw}")
+    shown = site.sh("n1", "sundog status", check=False)
+    assert "web.server is suspended until" in shown and "new release" in shown and "bulk load" not in shown
+    assert site.sh("n1", "cat /var/tmp/pid") == server
+    site.sh("n1", resume)
+    site.until("a restart has cured it", lambda: site.states()["page"] == "good")
+    assert site.sh("n1", "cat /var/tmp/pid") != server
+    site.until("the answers are stored", lambda: "restart: 2 bad answers in a row" in
+               site.sh("n1", blocks("tasks.md", "Tune a monitor")[0]))
+    site.until("the operator is told", lambda: "GMCA-8000-YN" in site.sh("n1", "cat /var/tmp/told", check=False))

@@ -1,0 +1,179 @@
+"""A group that says online serves its users: what goes wrong on its host is seen, and mended or moved."""
+import json
+import os
+import time
+from pathlib import Path
+from typing import Iterator
+
+import pytest
+
+from lab.watching import ORDERS, Watched, groups, lay_out
+from sunlab.lab import Lab
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(180), pytest.mark.xdist_group("watching")]
+NET = 89
+#: Each question costs it a third of a second of a processor.
+SUMS = """#!/usr/bin/python3 -IS
+import os, signal, socket, time
+signal.signal(signal.SIGCHLD, signal.SIG_IGN)
+door = socket.create_server(("", 7002), backlog=64)
+while True:
+    client, _ = door.accept()
+    if os.fork() == 0:
+        client.recv(1000)
+        while time.process_time() < 0.3:
+            pass
+        client.sendall(b"HTTP/1.0 200 OK\\r\\n\\r\\n42\\n")
+        os._exit(0)
+    client.close()
+"""
+BUSY = {"server": "type: exec, start: /usr/bin/python3 -IS /opt/shop/sums &, probe: /opt/shop/ask 7002, "
+                  "watch: {every: 2s, within: 1s}"}
+#: One asks the zone's page from inside, where it has its own loopback.
+MONITORS = {"shop": {"inside": "type: http, url: 'http://127.0.0.1/', zone: web1, every: 2s"},
+            "db": {"odd": "type: command, run: /usr/bin/test ! -e /var/tmp/odd, every: 1s, start_wait: 1s"}}
+
+
+@pytest.fixture(scope="module")
+def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
+    """What was there before the cluster: n1 sees an older pool ledger, and not the group's own; n2 has a zone web1."""
+    wanted = {**groups(NET), "ledger": {"data": "type: zpool, pool: ledger"}, "busy": BUSY}
+    folder: Path = tmp_path_factory.mktemp("watching")
+    lab_file = lay_out(folder, f"wa{os.getpid() % 100000}", NET, wanted, order={"ledger": "[n2, n1]"},
+                       disks={"c0t3d0s0": {"size": "64M"}, "c0t4d0s0": {"size": "64M"}}, files={"/opt/shop/sums": SUMS},
+                       monitors=MONITORS)
+    facts = json.loads(lab_file.read_text())
+    shared = ["c0t1d0s0", "c0t2d0s0", "c0t5d0s6"]
+    facts["nodes"]["n1"]["disks"], facts["nodes"]["n2"]["disks"] = [*shared, "c0t3d0s0"], [*shared, "c0t4d0s0"]
+    lab_file.write_text(json.dumps(facts))
+    with Lab.up(lab_file) as lab:
+        for node in ("n1", "n2"):
+            lab.wait_booted(node, 60)
+        site = Watched(lab, NET)
+        for node, disk in (("n1", "c0t3d0s0"), ("n2", "c0t4d0s0")):
+            site.sh(node, f"zpool create -o cachefile=none ledger {disk}; zpool export ledger")
+        site.sh("n2", "zonecfg -z web1 'create -b; set zonepath=/old/web1; set brand=sparse'")
+        site.prepare({"shop": "c0t1d0s0", "files": "c0t2d0s0"}, zone="web1")
+        site.begin(wanted)
+        yield site
+
+
+@pytest.fixture
+def site(built: Watched) -> Iterator[Watched]:
+    yield built
+    built.whole()
+
+
+def test_a_standby_that_has_another_pool_or_zone_of_that_name_is_unfit_and_says_of_both_what_they_are(
+        site: Watched) -> None:
+    ours = site.sh("n2", "zpool list -H -o guid ledger").strip()
+    older = site.sh("n1", "zpool import").partition("pool: ledger")[2].split()[1]
+    site.verdict("ledger", "n1", ours, older, "sundog group accept ledger")
+    site.verdict("shop", "n2", "/old/web1", "/shop/web1")
+    done = site.lab.exec("n1", ["sundog", "group", "move", "ledger", "--node", "n1"], check=False)
+    assert done.returncode != 0 and older in done.stderr
+    assert site.places("ledger") == ("n2", "n1")
+    site.sh("n2", "zonecfg -z web1 delete -F")
+
+
+def test_an_address_that_somebody_deletes_is_back(site: Watched) -> None:
+    here, _ = site.places("db")
+    name = site.sh(here, f"ipadm show-addr -p -o addrobj,addr | grep 10.{NET}.0.103").partition(":")[0]
+    site.sh(here, f"ipadm delete-addr {name}")
+    site.serves("db", here, 15)
+    assert f"ip of group db is ill on {here}: address 10.{NET}.0.103/24 is not on this host" in site.journal(
+        "RESOURCE-ILL")
+
+
+def test_a_monitor_asks_in_the_zone_and_what_one_finds_bad_is_restarted(site: Watched) -> None:
+    there, _ = site.places("shop")
+    site.until("the zone's page is good", lambda: site.entry("shop", there)["monitors"]["inside"]["state"] == "good")
+    here, _ = site.places("db")
+    site.sh(here, "touch /var/tmp/odd")
+    said = f"server of group db is ill on {here}: monitor odd: it says nothing (status 1)"
+    site.until("the server is ill", lambda: said in site.journal("RESOURCE-ILL"))
+    site.sh(here, "rm /var/tmp/odd")
+    site.serves("db", here, 15)
+
+
+def test_a_server_that_hangs_is_restarted_and_one_that_refuses_on_one_host_moves(site: Watched) -> None:
+    here, other = site.places("db")
+    site.serves("db", here, 30)             # its start command comes back before the server is one
+    site.sh(here, "kill -STOP $(pgrep -f '[s]tore.py 7001')")
+    assert not site.asked("db")
+    site.serves("db", here, 30)
+    site.sh(here, "touch /var/tmp/refuse.7001")
+    try:
+        site.serves("db", other, 30)
+        assert "connection refused" in site.entry("db")["why"]
+    finally:
+        site.sh(here, "rm -f /var/tmp/refuse.7001")
+
+
+def test_another_machine_that_answers_for_an_address_is_named(site: Watched) -> None:
+    here, _ = site.places("twin")
+    address = f"10.{NET}.0.104/24"
+    mac = site.sh("client", "ip -o link show net0").split("link/ether ")[1].split()[0]
+    site.sh("client", f"ip address add {address} dev net0")
+    try:
+        said = site.until("it is told", lambda: site.watch("twin", "ip").get("warning"), 30)
+        assert f"another machine, {':'.join(f'{int(part, 16):x}' for part in mac.split(':'))}, answers" in said
+        assert site.places("twin")[0] == here
+    finally:
+        site.sh("client", f"ip address del {address} dev net0")
+
+
+def test_a_healthy_server_that_is_too_busy_to_answer_its_checks_is_left_alone(site: Watched) -> None:
+    here, _ = site.places("busy")
+    server = site.sh(here, "pgrep -of '[s]hop/sums'")
+    with site.crowd(here, 7002, clients=8 * (os.cpu_count() or 1)):
+        since = time.monotonic()
+        site.until("its checks time out, for long", lambda: "did not end within" in site.watch("busy", "server").get(
+            "said", "") and time.monotonic() > since + 30, 60)
+    assert site.places("busy")[0] == here and site.sh(here, "pgrep -of '[s]hop/sums'") == server
+    assert [line for line in site.journal("RESOURCE-ILL", "RESTARTING", "MOVE") if "group busy" in line] == []
+
+
+def test_a_pool_that_fills_up_is_told_in_time_and_resets_no_host(site: Watched) -> None:
+    here, _ = site.places("shop")
+    booted = site.lab.init_pids()[here]
+    site.lab.exec(here, ["sh", "-c", "dd if=/dev/zero of=/shop/all bs=1024k 2> /dev/null || :"], timeout=60)
+    site.until("it is told", lambda: "full" in site.watch("shop", "data").get("warning", ""))
+    site.sh(here, "zoneadm -z web1 halt")
+    site.until("the page is back", lambda: site.asked("shop"))
+    site.sh(here, "rm /shop/all")
+    assert site.places("shop")[0] == here and site.lab.init_pids()[here] == booted
+
+
+def test_a_zone_that_somebody_shuts_down_boots_again_and_moves_when_that_does_not_help(site: Watched) -> None:
+    here, other = site.places("shop")
+    if "/old/web1" in site.sh("n2", "zoneadm list -cp"):
+        site.sh("n2", "zonecfg -z web1 delete -F")
+    site.fit("shop", other)
+    site.sh(here, "zlogin web1 /usr/sbin/init 5")
+    site.until("the page is gone", lambda: not site.asked("shop"))
+    site.serves("shop", here, 30)
+    for _ in range(2):
+        site.until("the page is back", lambda: site.asked("shop"))
+        site.sh(here, "zoneadm -z web1 halt || :")
+    site.serves("shop", other, 30)
+
+
+def test_a_host_that_alone_lost_the_disk_of_a_pool_is_reset_and_the_other_takes_over(site: Watched) -> None:
+    here, other = site.places("files")
+    site.until("an order is kept", lambda: site.asked("files", 4711))
+    booted = site.lab.init_pids()[here]
+    site.lab.disk(here, "c0t2d0s0", "fail")
+    for order in (4712, 4713):
+        site.asked("files", order)
+    site.serves("files", other, 30)
+    assert site.lab.init_pids().get(here) != booted
+    assert "4711" in site.sh(other, f"cat {ORDERS}").split()
+    assert f"data of group files is ill on {here}: pool files is SUSPENDED on this host" in site.journal("RESOURCE-ILL")
+
+
+def test_a_group_leaves_a_host_whose_public_cable_is_pulled(site: Watched) -> None:
+    here, other = site.places("db")
+    site.lab.unplug(here, "net0")
+    site.serves("db", other, 30)
+    assert "net0 has no link" in site.entry("db", other)["why"]

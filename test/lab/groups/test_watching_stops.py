@@ -1,0 +1,129 @@
+"""An operator's move harms nobody: it says who is in the way, and has an end; and what a start finds in its way."""
+import os
+import subprocess
+from typing import Iterator
+
+import pytest
+
+from lab.watching import ORDERS, Watched, groups, lay_out
+from sunlab.lab import Lab
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(180), pytest.mark.xdist_group("watching-stops")]
+NET = 90
+#: It takes no SIGTERM.
+DEAF = "#!/bin/sh\ntrap '' TERM\nwhile :; do sleep 1; done\n"
+SITS = "exec sleep 1000"
+
+
+@pytest.fixture(scope="module")
+def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
+    """Nobody looks at the resources: what is seen here is seen by the coordinators."""
+    wanted = {
+        "files": groups(NET)["files"],
+        "deep": {"outer": "type: zpool, pool: outer", "inner": "type: zpool, pool: inner, needs: [outer]"},
+        "deaf": {"server": "type: exec, start: /usr/bin/sh /opt/shop/deaf &, stop_timeout: 8s",
+                 "ip": f"type: floating-ip, address: 10.{NET}.0.105/32"}}
+    file = lay_out(tmp_path_factory.mktemp("stops"), f"ws{os.getpid() % 100000}", NET, wanted, "off",
+                   disks={"c0t3d0s0": {"size": "64M"}, "c0t4d0s0": {"size": "64M"}}, files={"/opt/shop/deaf": DEAF})
+    with Lab.up(file) as lab:
+        for node in ("n1", "n2"):
+            lab.wait_booted(node, 60)
+        site = Watched(lab, NET)
+        site.prepare({"files": "c0t2d0s0", "outer": "c0t3d0s0", "inner": "c0t4d0s0"})
+        site.sh("n1", "zpool import inner; zfs set mountpoint=/outer/inner inner; zpool export inner; rm -rf /outer")
+        site.begin(wanted)
+        yield site
+
+
+@pytest.fixture
+def site(built: Watched) -> Iterator[Watched]:
+    yield built
+    built.whole()
+
+
+def move(site: Watched, group: str, node: str, *more: str) -> "subprocess.CompletedProcess[str]":
+    return site.lab.exec("n1", ["sundog", "group", "move", group, "--node", node, *more], check=False, timeout=90)
+
+
+def test_a_move_names_who_is_in_the_pool_and_what_is_mounted_of_it_and_stops_nothing_unless_anyway(
+        site: Watched) -> None:
+    here, other = site.places("files")
+    site.sh(here, "mkdir -p /files/ann /export/ann && mount -F lofs /files/ann /export/ann")
+    with site.lab.popen(here, ["/bin/sh", "-c", f"cd /files && {SITS}"]) as shell:
+        served_by = site.sh(here, "pgrep -f '[s]tore.py 7000'")
+        done = move(site, "files", other)
+        assert done.returncode != 0 and "(sleep) of root sits in /files" in done.stderr
+        assert "/export/ann (lofs)" in done.stderr and "--anyway" in done.stderr
+        assert site.asked("files") == here and site.sh(here, "pgrep -f '[s]tore.py 7000'") == served_by
+        site.sh(here, "umount /export/ann")
+        assert move(site, "files", other, "--anyway", "--no-wait").returncode == 0
+        site.until("it stops all the same", lambda: not site.asked("files"))
+        shell.kill()
+    site.serves("files", other, 15)
+
+
+def test_a_group_that_turns_out_to_be_used_while_it_stops_is_started_again_where_it_was(site: Watched) -> None:
+    here, other = site.places("files")
+    slips_in = f"while pgrep -f '[s]tore.py 7000' > /dev/null; do sleep 0.05; done; cd /files && {SITS}"
+    with site.lab.popen(here, ["/bin/sh", "-c", slips_in]) as shell:
+        done = move(site, "files", other)
+        assert done.returncode != 0 and "sits in /files" in done.stderr
+        site.serves("files", here, 30)
+        shell.kill()
+
+
+def test_a_process_that_outlives_a_stop_is_named_with_the_end_of_the_wait(site: Watched) -> None:
+    here, other = site.places("deaf")
+    assert move(site, "deaf", other, "--no-wait").returncode == 0
+
+    def named() -> str:
+        waits: str = site.entry("deaf", here).get("waits_for", "")
+        return waits if "of server not ended yet: killed at" in waits else ""
+    assert "(sh)" in site.until("it is named", named, 15)
+    site.until("it has moved", lambda: site.places("deaf")[0] == other, 30)
+    assert "an operator moved it" in site.entry("deaf")["why"]
+
+
+def test_an_address_of_its_own_network_finds_its_interface_and_a_hosts_own_named_alike_stays(site: Watched) -> None:
+    here, _ = site.places("deaf")
+    assert f"10.{NET}.0.105/32" in site.sh(here, "ipadm show-addr -p -o addrobj,addr | grep net0/")
+    site.sh(here, f"ipadm create-addr -t -T static -a 10.{NET}.0.77/24 net0/sdlan")
+    site.sh("n1", "sundog group offline deaf")
+    assert f"10.{NET}.0.77" in site.sh(here, "ipadm show-addr") and f"10.{NET}.0.105" not in site.sh(
+        here, "ipadm show-addr")
+    site.sh("n1", f"sundog group online deaf --node {here}")
+    assert "offline" not in site.entry("deaf")["why"]
+    site.sh(here, "ipadm delete-addr net0/sdlan")
+
+
+def test_what_lies_where_a_pool_is_to_be_mounted_is_named_and_empty_folders_are_no_trouble(site: Watched) -> None:
+    here, other = site.places("files")
+    site.sh(other, f"mkdir -p /files/old/empty && echo mine > /files/{'long-' * 48}notes")
+    done = move(site, "files", other)
+    assert done.returncode != 0 and "notes" in done.stderr
+    site.serves("files", here, 30)
+    said = next(line for line in site.sh(here, "sundog status").splitlines() if line.startswith("files "))
+    assert "is not empty on this host: it has long-" in said and "…" in said and "notes; look at it" in said
+    site.sh(other, "rm /files/*notes; sundog group clear files")
+    site.fit("files", other)
+    assert move(site, "files", other).returncode == 0
+    site.serves("files", other, 15)
+    assert site.sh(other, f"ls -d /files/old {ORDERS} || :") == f"{ORDERS}\n"
+
+
+def test_pools_that_mount_below_one_another_move_together(site: Watched) -> None:
+    here, other = site.places("deep")
+    site.sh(here, "echo 1 > /outer/inner/one")
+    for node in (other, here):
+        assert move(site, "deep", node).returncode == 0
+        assert site.sh(node, "cat /outer/inner/one; zfs list -H -o mounted outer inner") == "1\nyes\nyes\n"
+
+
+def test_the_move_of_a_group_whose_pool_is_suspended_has_an_end(site: Watched) -> None:
+    here, other = site.places("files")
+    site.lab.disk(here, "c0t2d0s0", "fail")
+    for order in (1, 2):
+        site.asked("files", order)
+    move(site, "files", other, "--no-wait")
+    site.serves("files", other, 40)
+    assert site.journal("SELF-FENCING")

@@ -1,0 +1,51 @@
+"""The end of a host that runs a group: it writes nothing more when the next owner begins, however slowly it ends."""
+from pathlib import Path
+from typing import Iterator
+
+import pytest
+
+from lab.site import Site, layout
+from sunlab.lab import Lab
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(170), pytest.mark.xdist_group("host-end")]
+
+NODES = ("n1", "n2", "n3")
+SERVE = "while :; do date +%s.%N >>/var/tmp/alive; sleep 0.02; done\n"
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
+    folder: Path = tmp_path_factory.mktemp("end")
+    file = layout(folder, "end", 89, NODES, server="exec, start: /bin/sh /opt/serve &", files={"/opt/serve": SERVE})
+    with Lab.up(file) as lab:
+        for node in NODES:
+            lab.wait_booted(node, 60)
+        site = Site(lab, NODES)
+        site.start()
+        yield site
+
+
+def ended_in_time(site: Site, command: str) -> None:
+    """The owner's host ends by the command; another node takes the group when it writes no more."""
+    old = site.until("the group is online", lambda: site.owner("n2") or site.owner("n1"), 90)
+    ask = next(node for node in NODES if node != old)
+    site.until("all nodes are up", lambda: [one["state"] for one in site.status(ask).get("nodes", {}).values()]
+               == ["up"] * len(NODES), 60)
+    for node in set(NODES) - {old}:
+        site.sh(node, "rm -f /var/tmp/alive")
+    before = site.lab.init_pids()[old]
+    site.sh(old, "touch /run/sunlab-attaching")
+    site.sh(old, command.replace("COORDINATOR", site.pid(old)), check=False)
+    new = site.until("another node has the group", lambda: site.owner(ask) not in (None, old) and site.owner(ask), 60)
+    site.until("the old one is another boot", lambda: site.lab.init_pids().get(old, before) != before, 30)
+    site.lab.wait_booted(old)
+    last, first = float(site.sh(old, "tail -1 /var/tmp/alive")), float(site.sh(new, "head -1 /var/tmp/alive"))
+    assert last < first, f"{old} wrote for {last - first:.1f} s beside {new}"
+
+
+def test_a_host_whose_lease_is_over_waits_for_no_device(site: Site) -> None:
+    ended_in_time(site, "kill -STOP COORDINATOR")
+
+
+def test_a_host_that_halt_ends_holds_its_deadline_while_it_still_can(site: Site) -> None:
+    ended_in_time(site, "halt")

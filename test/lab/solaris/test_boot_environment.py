@@ -1,0 +1,51 @@
+"""A host that boots a clone of the file system that its votes are kept on, as another boot environment is."""
+import json
+from pathlib import Path
+from typing import Iterator
+
+import pytest
+
+from lab.site import COORDINATOR, Site, layout
+from sunlab.lab import Lab
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
+
+NODES = ("n1", "n2", "n3")
+
+
+@pytest.fixture
+def site(tmp_path: Path) -> Iterator[Site]:
+    with Lab.up(layout(tmp_path, "beadm", 91, NODES, disks={"c0t1d0s0": {"size": "64M"}})) as lab:
+        for node in NODES:
+            lab.wait_booted(node, 60)
+        site = Site(lab, NODES)
+        site.sh("n1", "zpool create -f rpool /dev/dsk/c0t1d0s0 && zfs create rpool/ROOT && "
+                      "zfs create -o mountpoint=/var/sundog rpool/ROOT/be1 && chmod 700 /var/sundog")
+        site.start()
+        site.until("the group is online on n1", lambda: site.owner("n2") == "n1")
+        yield site
+
+
+def life(site: Site) -> str:
+    return str(json.loads(site.sh("n2", "sundog quorum status --json"))["holders"]["n1"]["life"])
+
+
+def boots(site: Site, environment: str, instead_of: str) -> None:
+    """As far as the daemon can tell: its folder is that environment's, and nothing of /var/run is there."""
+    site.sh("n1", f"svcadm disable -s {COORDINATOR} && zfs set mountpoint=none rpool/ROOT/{instead_of} && "
+                  f"zfs set mountpoint=/var/sundog rpool/ROOT/{environment} && rm -rf /var/run/sundog/* && "
+                  f"svcadm enable {COORDINATOR}")
+    site.until("n1 is back", lambda: site.status("n1").get("lease_s"))
+
+
+def test_a_clone_of_the_vote_file_does_not_vote_and_the_cluster_takes_the_node_in_anew(site: Site) -> None:
+    assert "boot environment rpool/ROOT/be1" in site.sh("n1", "sundog check --here")
+    first = life(site)
+    site.sh("n1", "zfs snapshot rpool/ROOT/be1@now && zfs clone -o mountpoint=none rpool/ROOT/be1@now rpool/ROOT/be2")
+    site.sh("n2", "sundog group offline tcp && sundog group online tcp")
+    boots(site, "be2", instead_of="be1")
+    assert "VOTE-COPIED" in site.sh("n1", "sundog log --local -n 50")
+    assert "ledger.copied" in site.sh("n1", "ls /var/sundog")
+    site.until("n1 has a vote of another life", lambda: life(site) not in ("", first) and life(site).endswith("+"))
+    boots(site, "be1", instead_of="be2")
+    assert "VOTE-COPIED" not in site.sh("n1", "sundog log --local -n 5")

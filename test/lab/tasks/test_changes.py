@@ -1,0 +1,74 @@
+"""The commands of docs/tasks.md for changes and foresight, typed on lab hosts with the installed package."""
+import json
+from pathlib import Path
+
+import pytest
+
+from lab.site import Site, layout
+from sunlab.lab import Lab
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
+
+NODES = ("n1", "n2")
+TASKS = Path(__file__).parents[3] / "docs/tasks.md"
+SERVER = "svcs -H -o ctid svc:/system/sundog/resource/exec:web.server"
+
+
+def commands(heading):
+    lines = TASKS.read_text().partition(f"## {heading}\n")[2].split("```")[1].strip().splitlines()
+    return [line.partition(" #")[0].strip() for line in lines]
+
+
+def test_a_day_of_changes(tmp_path):
+    file = layout(tmp_path, "chg", 142, NODES, more="  db: {nodes: [n1, n2], resources: {a: {type: exec, "
+                  "start: /usr/bin/sleep 100000 &}}}")
+    text = (tmp_path / "cluster.yaml").read_text()
+    (tmp_path / "cluster.yaml").write_text(text.replace("tcp:", "web:").replace("3s", "5s"))
+    with Lab.up(file) as lab:
+        site = Site(lab, NODES, "web")
+
+        def types(line, status=0):
+            done = lab.exec("n2", ["/bin/sh", "-c", f"cd /var/tmp; {line}"], check=False, timeout=120)
+            assert done.returncode == status, f"{line}: {done.stdout}{done.stderr}"
+            return done.stdout + done.stderr
+
+        def adds(resource):
+            types(f"sed -i '/^      server:/a\\      {resource}' new/cluster.yaml")
+
+        for node in NODES:
+            lab.wait_booted(node, 60)
+        site.start()
+        site.until("web is online", lambda: site.owner("n2") == "n1", 90)
+        site.until_fit("n2", "n2")
+        server = site.sh("n1", SERVER)
+
+        export, _, diff, apply = commands("Change the configuration")
+        types(export)
+        adds("ip2: {type: floating-ip, address: 10.142.0.101/24, needs: [server]}")
+        assert "ip2 is added" in types(diff)
+        types(apply)
+        assert "10.142.0.101" in site.sh("n1", "ipadm show-addr")
+        adds("bad: {type: exec, start: /bin/false, user: nosuchuser}")
+        assert "n1: group web: bad" in types(apply, 1)
+        assert "runs on n1 without bad" in types(f"{apply} --no-check", 1)
+        assert site.sh("n1", SERVER) == server and site.status("n1")["groups"]["web"]["epoch"] == 1
+
+        listing, rollback = commands("Undo a change")
+        assert "3 (in force)" in types(listing)
+        types(f"{rollback} --yes")
+        assert site.owner("n2") == "n1" and "web.bad" not in site.sh("n1", "svcs -a")
+        assert "2 of 2 standbys are ready" in types(*commands("Prove the standbys"))
+
+        site.until_fit("n2", "n2", 60)
+        preview, move = commands("Move several groups")
+        assert "web would move from n1 to n2" in types(preview)
+        types(move)
+        assert "10.142.0.101" in site.sh("n2", "ipadm show-addr")
+        assert "10.142.0.101" not in site.sh("n1", "ipadm show-addr")
+
+        for line in commands("Configure the next cluster"):
+            types(line.replace("10.0.0.", "10.142.0."))
+        assert "m1: {addresses: [10.2.0.1," in types("cat shop2/cluster.yaml")
+        told = types(commands("Find single points of failure")[0] + " --faults 12", 1)
+        assert "n2 crashes: db, web" in told and "measured" in told
+        assert "n1 crashes" in json.dumps(site.control("n1").ask(op="rehearse", faults=1)["rehearsal"])

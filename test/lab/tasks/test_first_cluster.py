@@ -1,0 +1,119 @@
+"""docs/first-cluster.md, typed as it stands at the terminals of four hosts with nothing but the package's files."""
+import os
+import pty
+import re
+import select
+import subprocess
+import time
+from pathlib import Path
+from typing import Iterator, List, NamedTuple
+
+import pytest
+
+from sunlab.lab import Lab
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
+
+PAGE = Path(__file__).parents[3] / "docs/first-cluster.md"
+HOSTS = ("n1", "n2", "n3", "n4")
+WITHIN_S = 30.0
+#: A command that goes on has said this last, and the next host's turn has come.
+WAITS = "control-C ends it."
+CODE = re.compile(r"^ +((?:[a-z]{3,8} ){5}[a-z]{3,8})$", re.MULTILINE)
+
+
+class Step(NamedTuple):
+    host: str
+    command: str
+    shown: str
+
+
+def steps(page: str) -> Iterator[Step]:
+    """Every command of the page, with what the page says that it prints."""
+    for block in re.findall(r"^```\n(.*?)^```$", page, re.MULTILINE | re.DOTALL):
+        for host, rest in re.findall(r"^(n\d)# (.*?)(?=^n\d# |\Z)", block, re.MULTILINE | re.DOTALL):
+            here = re.match(r"[^\n]*<<'(\w+)'\n.*?^\1\n", rest, re.MULTILINE | re.DOTALL)
+            end = here.end() if here else rest.index("\n") + 1
+            yield Step(host, rest[:end], rest[end:].rstrip("\n"))
+
+
+def masked(text: str) -> List[str]:
+    """Without colours, and what is another each time: the code, times, who leads, a name that was made up."""
+    text = re.sub(r"[^\n]*\r\x1b\[K", "", text)         # the present step, taken away when it is done
+    text = CODE.sub("CODE", re.sub(r"\x1b\[\d*m|\r|\*", "", text))
+    for changing in (r"(?<=Code: ).*", r"\d+(\.\d+)? s\b", r"leader n\d", r"ledger \d+", r"\d\d:\d\d:\d\d", r"/sd\w+"):
+        text = re.sub(changing, "…", text)
+    return [" ".join(line.split()) for line in text.splitlines() if line.strip()]
+
+
+class Terminal:
+    """One command at a terminal of a host. Questions are answered with what the page has behind them."""
+
+    def __init__(self, lab: Lab, step: Step, code: str) -> None:
+        self.step, self.code, self.text, self.answered = step, code, "", 0
+        self.end, inner = pty.openpty()
+        self.process: "subprocess.Popen[bytes]" = lab.popen(
+            step.host, ["/bin/sh", "-c", step.command], stdin=inner, stdout=inner, stderr=inner)
+        os.close(inner)
+
+    def run(self) -> "Terminal":
+        """Until it has ended, or waits for another host."""
+        until = time.monotonic() + WITHIN_S
+        while WAITS not in self.text[self.answered:]:
+            assert time.monotonic() < until, self.text
+            if select.select([self.end], [], [], 0.2)[0]:
+                try:
+                    self.text += os.read(self.end, 65536).decode()
+                except OSError:                         # EIO: nobody has the terminal open any more
+                    break
+            self.answer()
+        else:
+            self.answered = len(self.text)
+            return self
+        self.process.wait(WITHIN_S)
+        os.close(self.end)
+        return self
+
+    def answer(self) -> None:
+        question = self.text[self.answered:].replace("\r", "").rpartition("\n")[2]
+        if question.endswith(": "):
+            line = next((one for one in self.step.shown.splitlines() if one.startswith(question)), None)
+            assert line is not None, f"the page does not answer {question!r}"
+            typed = self.code if question == "Code: " else line[len(question):]
+            self.answered = len(self.text)
+            os.write(self.end, typed.encode() + b"\n")
+
+
+@pytest.fixture
+def lab() -> Iterator[Lab]:
+    spec = {"lab": f"first{os.getpid() % 100000}",
+            "networks": {"public": {"subnet": "10.0.0.0/24"}, "private": {"subnet": "192.168.7.0/24"}},
+            "nodes": {name: {"addresses": {"public": f"10.0.0.{number}/24", "private": f"192.168.7.{number}/24"}}
+                      for number, name in enumerate(HOSTS, 1)}}
+    with Lab.up(spec) as found:
+        for host in HOSTS:
+            found.wait_booted(host, 60)
+        yield found
+
+
+def test_what_the_page_has_typed_makes_a_cluster_and_prints_what_it_says(lab: Lab) -> None:
+    code, waiting = "", {}
+    for step in steps(PAGE.read_text(encoding="utf-8")):
+        until = time.monotonic() + WITHIN_S
+        while True:
+            terminal = Terminal(lab, step, code).run()
+            if terminal.process.poll() is None:
+                code = (CODE.findall(terminal.text.replace("\r", "")) or [code])[0]
+                waiting[step.host] = terminal
+                break
+            if masked(terminal.text) == masked(step.shown):
+                break
+            # What a cluster says of itself becomes so.
+            assert step.command.startswith("sundog status") and time.monotonic() < until, \
+                f"{step.host}# {step.command}\n{terminal.text}\n--- the page:\n{step.shown}"
+            time.sleep(0.2)
+        if step.host in waiting:
+            continue
+        for terminal in [waiting.pop(host) for host in list(waiting)]:
+            assert masked(terminal.run().text) == masked(terminal.step.shown)
+    assert not waiting

@@ -1,0 +1,67 @@
+"""A third host comes and goes, and coordinators are restarted, while a client asks a group: no answer is missed."""
+import json
+from pathlib import Path
+from typing import Iterator
+
+import pytest
+
+from lab.client import asking, missed
+from lab.site import Site, layout
+from sundog.config.edit import without_node
+from sunlab.lab import Lab
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]
+
+NET, PORT = 98, 8000
+
+
+@pytest.fixture
+def two(tmp_path: Path) -> Iterator[Site]:
+    """Three hosts, of which the cluster has two."""
+    server = f"exec, start: /usr/bin/python3 -m http.server {PORT} &"
+    place = layout(tmp_path, "third", NET, ("n1", "n2", "n3"), server=server)
+    file = tmp_path / "cluster.yaml"
+    file.write_text(without_node(file.read_text(), "n3"))
+    with Lab.up(place) as lab:
+        for node in ("n1", "n2", "n3"):
+            lab.wait_booted(node, 60)
+        site = Site(lab, ("n1", "n2"))
+        site.start()
+        site.until("the group is online on n1", lambda: site.owner("n2") == "n1", 60)
+        yield site
+
+
+def votes(site: Site, node: str) -> bool:
+    text = site.sh("n1", "sundog quorum status --json", check=False)
+    return text.startswith("{") and json.loads(text)["holders"].get(node, {}).get("votes") is True
+
+
+def restart(site: Site, node: str) -> None:
+    """As for a new version of the software."""
+    before = site.pid(node)
+    site.sh(node, "svcadm restart sundog/coordinator")
+    site.until(f"another coordinator runs on {node}", lambda: site.pid(node) not in ("", before)
+               and bool(site.status(node).get("leader")))
+
+
+def test_hosts_and_coordinators_come_and_go_while_a_client_asks_a_group(two: Site) -> None:
+    client = asking(two.lab, "n2", f"10.{NET}.0.100", PORT)
+    said = two.sh("n2", f"sundog node add n3 --address 10.{NET}.0.3 --address 192.168.{NET}.3")
+    assert "nodes added: n3" in said and "left to do" in said
+    two.sh("n3", f"cat > /etc/sundog/cluster.yaml <<'END'\n{two.sh('n2', 'cat /etc/sundog/cluster.yaml')}END\n")
+    two.start("n3")
+    two.until("n3 votes", lambda: votes(two, "n3"))
+    assert two.status("n1")["nodes"]["n3"]["state"] == "up"
+    said = two.sh("n1", "sundog node remove n3")
+    assert "nodes taken out: n3" in said
+    two.until("n2 knows", lambda: set(two.status("n2")["nodes"]) == {"n1", "n2"})
+    two.until("n3 knows", lambda: "not among its nodes" in two.sh("n3", "sundog log --local", check=False))
+    assert "is suspended" in two.sh("n1", "sundog suspend --for 1h --reason upgrade")
+    for node in ("n2", "n1"):
+        restart(two, node)
+    assert "upgrade" in two.sh("n2", "sundog status")
+    two.sh("n2", "sundog resume")
+    assert missed(client) == "" and two.owner("n2") == "n1"
+    assert "n1 is empty" in two.sh("n1", "sundog node drain n1 --reason patching") and two.owner("n2") == "n2"
+    assert "nodes taken out: n1" in two.sh("n2", "sundog node remove n1")
+    two.until("n2 goes on alone", lambda: list(two.status("n2")["nodes"]) == ["n2"] and two.status("n2").get("lease_s"))

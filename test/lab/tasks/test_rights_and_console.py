@@ -1,0 +1,126 @@
+"""Real users on real hosts: the kernel's credentials, RBAC, svcadm, PAM, and a console outside the cluster."""
+import json
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+from prometheus_client.parser import text_string_to_metric_families
+
+from lab.site import Site, layout
+from sundog.console.metrics import METRICS
+from sunlab.demo import console
+from sunlab.lab import Lab
+from unit.console.served import Browser
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
+NODES, PASSWORD, PATIENCE_S = ("n1", "n2", "n3"), "pässword 1", 90
+TASKS = (Path(__file__).parents[3] / "docs/tasks.md").read_text(encoding="utf-8")
+WEB = """  web:
+    nodes: [n1, n2, n3]
+    resources:
+      server: {type: exec, start: /usr/bin/sleep 200000 &}
+    monitors:
+      alive: {type: command, run: /usr/bin/true}
+"""
+
+
+def typed(site, node, heading):
+    """What the commands under that heading print."""
+    commands = re.search(rf"## {heading}\n+```\w*\n(.*?)```", TASKS, re.DOTALL)[1]
+    return site.lab.exec(node, ["sh", "-ec", commands], timeout=PATIENCE_S).stdout
+
+
+def as_ann(site, node, line):
+    return site.lab.exec(node, ["setpriv", "--reuid", "ann", "--regid", "10", "--clear-groups", *line.split()],
+                         check=False, timeout=PATIENCE_S)
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    file = layout(tmp_path_factory.mktemp("rights"), "ri", 131, NODES, more=WEB)
+    file.write_text(json.dumps({**json.loads(file.read_text()),
+                                "clients": {"client": {"addresses": {"public": "10.131.0.200/24"}}}}))
+    with Lab.up(console.with_office(file, "10.131.0.9/24")) as lab:
+        made = Site(lab, NODES, "web")
+        for node in (*NODES, "office"):
+            lab.wait_booted(node, PATIENCE_S)
+            made.sh(node, "useradd ann; useradd -P 'Sundog Observation' bob")
+        for node in NODES:
+            made.sh(node, "svcadm enable -r sundog")
+        made.until("web is online", lambda: all(map(made.owner, NODES)), PATIENCE_S)
+        assert "ann may not ask for 'status'" in as_ann(made, "n3", "sundog status").stderr
+        assert typed(made, "n1", "Let a user operate one group") \
+            == 2 * "".join(f"{node}: ann may manage web\n" for node in NODES)
+        yield made
+
+
+def test_a_user_operates_her_group_by_the_command_and_by_svcadm(site):
+    seen = as_ann(site, "n3", "sundog status")
+    assert "web" in seen.stdout and "tcp" not in seen.stdout, seen.stderr
+    site.until_fit("n2", "n3", PATIENCE_S)
+    assert as_ann(site, "n3", "sundog group online web --node n2").returncode == 0
+    epoch = site.status("n3")["groups"]["web"]["epoch"]
+    again = json.loads(as_ann(site, "n3", "sundog group restart web --json").stdout)
+    assert (again["state"], again["owner"]) == ("online", "n2") and site.status("n3")["groups"]["web"]["epoch"] > epoch
+    log = as_ann(site, "n3", "sundog log").stdout
+    assert "ann asks: online web n2" in log and "tcp" not in log
+    for line in ("sundog group clear tcp", "sundog allow ann tcp", "sundog suspend --for 1h --reason x"):
+        assert "ann may not" in as_ann(site, "n2", line).stderr
+    for service in ("group:tcp", "resource/exec:tcp.server", "coordinator"):
+        assert "Permission denied" in as_ann(site, "n2", f"svcadm restart sundog/{service}").stderr
+    assert as_ann(site, "n2", "svcadm disable -t sundog/group:web").returncode == 0
+    site.until("web is offline", lambda: site.status("n3")["groups"]["web"]["state"] == "offline", PATIENCE_S)
+    site.bring("n1", "n3", PATIENCE_S)
+    assert site.sh("n3", "sundog allow ann web --remove --here") == "n3: ann has no rights\n"
+    absent = site.lab.exec("n1", ["sundog", "allow", "eve", "web"], check=False)
+    assert absent.returncode == 1 and "n2: there is no user eve" in absent.stdout
+
+
+def test_without_settings_the_console_listens_on_localhost_and_not_as_root(site):
+    typed(site, "n3", "Open the web console")
+    console.wait_online(site.lab, "n3")
+    listening = [row.split()[1] for row in site.sh("n3", "cat /proc/net/tcp").splitlines() if ":0C33 " in row]
+    assert listening == ["0100007F:0C33"]
+    site.until("it has a journal of its own user", lambda: site.sh(
+        "n3", "stat -c %U /var/log/sundog-console/journal", check=False) == "sundogui\n")
+    site.sh("n3", "echo 'lisen: 1' > /etc/sundog/console.yaml; svcadm restart sundog/console")
+    site.until("a wrong file shows", lambda: site.state("n3", "sundog/console") == "maintenance", PATIENCE_S)
+    assert "did you mean 'listen'" in site.sh("n3", "cat $(svcs -L sundog/console)")
+
+
+def test_a_console_outside_takes_passwords_by_pam_and_follows_a_power_cut(site):
+    def measured():
+        found = text_string_to_metric_families(bob.get("/metrics").text)
+        return {family.name[len("sundog_"):]: {tuple(sorted(one.labels.values())): one.value for one in family.samples}
+                for family in found if family.samples}
+
+    lab = site.lab
+    site.bring("n1", "n3", PATIENCE_S)
+    console.start_consoles(lab, "site", NODES[:2])
+    console.write(lab, "office", "/etc/pam.d/sundog",
+                  "auth required pam_unix.so nodelay\naccount required pam_unix.so\n")
+    with lab.popen("n2", ["sundog", "invite", "--json"], stdout=subprocess.PIPE) as invite:
+        try:
+            assert json.loads(invite.stdout.readline())["port"] == 3124
+        finally:
+            invite.kill()
+    port = console.forward(lab, "10.131.0.9")
+    ann, bob = (Browser(port, lab.path("office", "/etc/sundog/console/certificate.pem")) for _ in range(2))
+    for user, browser in (("ann", ann), ("bob", bob)):
+        console.set_password(lab, "office", user, PASSWORD)
+        assert (browser.log_in(user, "wrong").status, browser.log_in(user, PASSWORD).status) == (401, 200)
+    site.sh("office", "chage -E 1 bob")
+    assert bob.post("/api/v1/session", {"user": "bob", "password": PASSWORD}).status == 401
+    noted = ann.ask("note", "site", group="web", text="hello").text
+    assert "ann from 10.131.0.200 (console) by way of office at 10.131.0.9: hello" in noted, noted
+    with ann.events() as events:
+        lab.kill("n1")
+        groups = (told["status"]["groups"] for _, told in events if told["status"])
+        assert list(next(one for one in groups if one["web"]["state"] == "online" and one["web"]["owner"] != "n1")) \
+            == ["web"]
+    now = site.until("every metric is there, and the failover", lambda: set(one := measured()) >= set(METRICS)
+                     and one["group_failovers"].get(("1d", "site", "web")) and one, PATIENCE_S)
+    assert (now["node_up"]["n1", "site"], now["vote_answering"]["n1", "node", "site"], now["votes_needed"]["site",]) \
+        == (0, 0, 2)
+    assert now["group_away_seconds"]["1d", "site", "unplanned", "web"] > 0

@@ -1,0 +1,98 @@
+"""`sundog trial` on one host and between two: it passes on both platforms, and nothing is left however it ends."""
+import json
+import os
+import signal
+import subprocess
+from typing import IO, Iterator
+
+import pytest
+
+from sunlab.lab import Lab
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(300)]
+
+TRACES = ("zpool list; zoneadm list -cp; dladm show-link; ipadm show-addr; ipadm show-if; ls -A /root /var/tmp; "
+          "ls -d /sundog* /etc/zones/*.xml; find /var/sundog; pgrep -x cat")
+
+
+#: In the place of sshd and ssh.
+SERVER = """
+import socket, subprocess
+server = socket.create_server(("10.89.0.3", 7000))
+print("ready", flush=True)
+while True:
+    line, _ = server.accept()
+    with line:
+        subprocess.run(["sundog", "trial", "--serve"], stdin=line, stdout=line)
+"""
+REACH = """#!/usr/bin/python3
+import os, socket, sys, threading
+line = socket.create_connection((sys.argv[1], 7000))
+def send():
+    while part := os.read(0, 65536):
+        line.sendall(part)
+    line.shutdown(socket.SHUT_WR)
+threading.Thread(target=send, daemon=True).start()
+while part := line.recv(65536):
+    os.write(1, part)
+"""
+
+
+@pytest.fixture(scope="module")
+def lab() -> Iterator[Lab]:
+    with Lab.up({"lab": f"tri{os.getpid() % 100000}", "networks": {"public": {"subnet": "10.89.0.0/24"}},
+                 "nodes": {"n1": {"addresses": {"public": "10.89.0.1/24"}},
+                           "n2": {"addresses": {"public": "10.89.0.2/24"}, "platform": "solaris11.4"},
+                           "n3": {"addresses": {"public": "10.89.0.3/24"}, "platform": "solaris11.4"}}}) as lab:
+        for node in lab.spec.nodes:
+            lab.wait_booted(node, 60)
+        lab.exec("n2", ["/bin/sh", "-c", "cat > /opt/reach; chmod +x /opt/reach"], input=REACH)
+        with lab.popen("n3", ["python3", "-c", SERVER], stdout=subprocess.PIPE) as server:
+            read_until(server.stdout, "ready")
+            yield lab
+            server.kill()
+
+
+def traces(lab: Lab, node: str) -> str:
+    return lab.exec(node, ["/bin/sh", "-c", TRACES], check=False).stdout
+
+
+def trial(lab: Lab, node: str, *words: str) -> "subprocess.Popen[bytes]":
+    return lab.popen(node, ["sundog", "trial", "--report", "/tmp/report", *words], stdout=subprocess.PIPE,
+                     stderr=subprocess.PIPE)
+
+
+def read_until(output: "IO[bytes] | None", words: str) -> None:
+    assert output is not None
+    assert any(words in line.decode() for line in output), f"it ended before it said: {words}"
+
+
+def test_a_trial_passes_on_both_platforms_tells_no_names_and_takes_all_away(lab: Lab) -> None:
+    before = {node: traces(lab, node) for node in lab.spec.nodes}
+    words = {"n1": (), "n2": ("--with", "10.89.0.3", "--ssh", "/opt/reach", "--address", "10.89.0.99/24")}
+    running = {node: trial(lab, node, "--json", *more) for node, more in words.items()}
+    for node, one in running.items():
+        out, err = one.communicate(timeout=240)
+        said = json.loads(out)
+        assert one.returncode == 0 and said["ok"], (node, [step for step in said["steps"] if step["said"]], err)
+        report = lab.exec(node, ["cat", "/tmp/report"]).stdout
+        assert "zpool import" in report and "10.89." not in report and not {"n1", "n2", "n3"} & set(report.split())
+    assert {node: traces(lab, node) for node in lab.spec.nodes} == before
+
+
+def test_a_trial_that_is_interrupted_takes_all_away_and_one_that_is_killed_is_cleaned_up(lab: Lab) -> None:
+    before = traces(lab, "n1")
+    with trial(lab, "n1") as one:
+        read_until(one.stdout, "make a pool")           # so it is amid the installation of the zone
+        lab.exec("n1", ["/bin/sh", "-c", "kill -INT `cat /var/sundog/trial/lock`"])
+        assert one.wait(60) == 1
+    assert traces(lab, "n1") == before
+    with trial(lab, "n1") as one:
+        read_until(one.stdout, "bring the address up")
+        lab.exec("n1", ["/bin/sh", "-c", "kill -KILL `cat /var/sundog/trial/lock`"])
+        assert one.wait(60) in (-signal.SIGKILL, 128 + signal.SIGKILL)
+    again = lab.exec("n1", ["sundog", "trial"], check=False)
+    assert again.returncode == 1 and "sundog trial --clean" in again.stderr
+    assert json.loads(lab.exec("n1", ["sundog", "trial", "--clean", "--json"]).stdout)["ok"]
+    assert traces(lab, "n1") == before
+    assert "no trial has left anything" in lab.exec("n1", ["sundog", "trial", "--clean"]).stdout

@@ -1,0 +1,99 @@
+"""Hosts of the first release, each upgraded to what is here while groups run and a client asks them."""
+import subprocess
+from functools import partial
+from pathlib import Path
+from typing import Iterator
+
+import pytest
+
+from lab.client import asking, missed
+from lab.site import Site, layout
+from sunlab import image
+from sunlab.lab import Lab
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]
+
+TOP = Path(__file__).parents[3]
+RELEASED = "686187b5c8fc1bf045db36af34c12ee2aba9879b"
+NET = 99
+NODES = ("n1", "n2", "n3")
+#: As the package has them restarted when it is upgraded (pkg/build).
+RESTARTED = "sundog/failfast sundog/coordinator"
+
+
+def released(folder: Path) -> Path:
+    """The tree of the first release, from git."""
+    def git(*words: str) -> "subprocess.CompletedProcess[bytes]":
+        return subprocess.run(["git", "-c", f"safe.directory={TOP}", "-C", str(TOP), *words], capture_output=True,
+                              check=False)
+    tree = git("archive", RELEASED, "bin", "lib/sundog", "manifests", "pkg", "smf")
+    if tree.returncode:
+        shallow = git("rev-parse", "--is-shallow-repository").stdout.strip() == b"true"
+        if shallow:
+            pytest.skip(f"this clone is shallow and lacks the first release, {RELEASED[:7]}: git fetch --unshallow")
+        pytest.fail(f"the first release, {RELEASED[:7]}, cannot be had from git: {tree.stderr.decode()}")
+    folder.mkdir()
+    subprocess.run(["tar", "-x", "-C", str(folder)], input=tree.stdout, check=True)
+    return folder
+
+
+@pytest.fixture
+def old(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
+    """Three hosts with the package of the first release, and a group on n1."""
+    tree, install = released(tmp_path / "released"), image.install_product
+
+    def install_old(target: Path) -> None:
+        with monkeypatch.context() as change:
+            change.setattr(image, "HERE", tree / "lib/sunlab")
+            change.setattr(image, "PARTS", tree)
+            change.setattr(image, "PACKAGE", tree / "pkg/sundog.p5m")
+            install(target)
+        python = target / "usr/lib/sundog/python"
+        image.script(python, f'#!/bin/sh\nPYTHONPATH=/usr/lib/sundog/lib exec {image.VENV}/bin/python -s "$@"\n')
+    place = layout(tmp_path, "older", NET, NODES, server="exec, start: /usr/bin/python3 -m http.server 8000 &")
+    monkeypatch.setattr(image, "install_product", install_old)
+    with Lab.up(place) as lab:
+        monkeypatch.setattr(image, "install_product", install)
+        for node in NODES:
+            lab.wait_booted(node, 60)
+        site = Site(lab, NODES)
+        site.start()
+        site.until("the group is online on n1", lambda: site.owner("n2") == "n1", 60)
+        yield site
+
+
+def upgrade(site: Site, node: str, package: Path) -> None:
+    """As pkg(1) does it: the files, their manifests, and the services that the package names."""
+    tree = subprocess.run(["tar", "-c", "-C", str(package), "."], capture_output=True, check=True).stdout
+    line = "rm -rf /usr/lib/sundog/lib && tar -x --no-same-owner --keep-directory-symlink -C /"
+    unpack = site.lab.popen(node, ["/bin/sh", "-c", line], stdin=subprocess.PIPE)
+    unpack.communicate(tree, timeout=30)
+    assert unpack.returncode == 0
+    site.sh(node, f"svccfg import /lib/svc/manifest/system/sundog && svcadm restart {RESTARTED}")
+
+
+def is_new(site: Site, node: str, pid: str) -> bool:
+    """Does another run of the coordinator have a lease there?"""
+    return site.pid(node) not in ("", pid) and bool(site.status(node).get("lease_s"))
+
+
+def test_hosts_are_upgraded_one_by_one_and_no_answer_is_missed(old: Site, tmp_path: Path) -> None:
+    package = tmp_path / "package"
+    image.install_product(package)
+    server = old.sh("n1", "svcs -Hp sundog/resource/exec:tcp.server").split("\n")[1].split()[1]
+    client = asking(old.lab, "n2", f"10.{NET}.0.100", 8000)
+    assert "monitor" not in old.sh("n1", "svcs -a"), "the first release has none"
+    for node in ("n3", "n1", "n2"):
+        pid = old.pid(node)
+        upgrade(old, node, package)
+        old.until(f"{node} is back", partial(is_new, old, node, pid))
+        assert old.owner(node) == "n1"
+        if node == "n3":
+            said = old.sh(node, f"sundog node add n4 --address 10.{NET}.0.4 2>&1 || true")
+            assert "earlier version" in said, said
+    old.until("all use the new format", lambda: "FORMAT" in "".join(
+        old.sh(node, "sundog log -n 100", check=False) for node in NODES))
+    assert missed(client) == ""
+    assert old.sh("n1", "svcs -Hp sundog/resource/exec:tcp.server").split("\n")[1].split()[1] == server
+    old.sh("n1", "sundog group move tcp --node n3")
+    old.until("the group is online on n3", lambda: old.owner("n1") == "n3")

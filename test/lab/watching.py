@@ -1,0 +1,218 @@
+"""Two hosts whose groups really serve: a zone with a page, a store on a pool, a server that is asked; and a client.
+
+The labs of the tests and of test/bench/watch.py are made here. A pool or an address is there because users need it, so
+what counts is whether the client is answered, and by whom.
+"""
+import json
+import shutil
+import socket
+import threading
+import time
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any, Dict, Iterable, Iterator, List, Mapping, Optional, Sequence, Tuple
+
+from lab.site import Site
+from sunlab import linux
+from sunlab.demo.shop import PARTS, write_key
+from sunlab.lab import Lab
+
+NODES = ("n1", "n2")
+FILES, ORDERS = "/opt/shop/store.py", "/files/orders"
+#: Where the client asks for a group: the last part of its address, and its port.
+PORTS = {"shop": (101, 80), "files": (102, 7000), "db": (103, 7001), "twin": (104, 0)}
+ZONE = "create -b\nset zonepath=/shop/web1\nset brand=sparse\nset autoboot=false\nset ip-type=shared\n"
+#: Asks the server a question, and says what it answers. A file makes it fail on one host.
+ASK = """#!/usr/bin/python3 -IS
+import os, socket, sys
+if os.path.exists("/var/tmp/refuse." + sys.argv[1]):
+    print("connection refused")
+    sys.exit(1)
+with socket.create_connection(("127.0.0.1", int(sys.argv[1]))) as server:
+    server.sendall(b"GET / HTTP/1.0\\r\\n\\r\\n")
+    print(server.makefile().readlines()[-1].strip())
+"""
+OFTEN = "{every: 2s, within: 4s}"
+
+
+def groups(net: int) -> Dict[str, Mapping[str, str]]:
+    """Group -> resource -> what the configuration says of it."""
+    address = {name: f"type: floating-ip, address: 10.{net}.0.{last}/24" for name, (last, _) in PORTS.items()}
+    return {
+        "shop": {"data": "type: zpool, pool: shop", "zone": "type: zone, zone: web1, config: web1.cfg, needs: [data]",
+                 "ip": f"{address['shop']}, zone: web1, needs: [zone]"},
+        "files": {"data": "type: zpool, pool: files",
+                  "server": f"type: exec, start: {FILES} 7000 {ORDERS} &, needs: [data]",
+                  "ip": f"{address['files']}, needs: [data]"},
+        "db": {"server": f"type: exec, start: {FILES} 7001 /var/tmp/orders &, probe: /opt/shop/ask 7001",
+               "ip": address["db"]},
+        "twin": {"ip": address["twin"]},
+    }
+
+
+def lay_out(folder: Path, name: str, net: int, wanted: Mapping[str, Mapping[str, str]], watch: str = OFTEN,
+            disks: Optional[Mapping[str, Any]] = None, files: Optional[Mapping[str, str]] = None,
+            order: Mapping[str, str] = {}, more: Sequence[str] = (),
+            monitors: Mapping[str, Mapping[str, str]] = {}) -> Path:
+    """The files of such a lab on 10.NET and 192.168.NET; its lab file.
+
+    `watch`: of every resource; empty: as preset. `order`: the nodes of groups that are not to be on n1 first.
+    `more`: lines of the configuration.
+    """
+    public, private, often = f"10.{net}.0", f"192.168.{net}", f", watch: {watch}" if watch else ""
+    lines = ["cluster: site", "key_file: /etc/sundog/key", "timing: {timeout: 3s}", "nodes:",
+             *(f"  n{n}: {{addresses: [{public}.{n}, {private}.{n}]}}" for n in (1, 2)), "links:",
+             f"  private: {{type: lan, network: {private}.0/24}}", f"  public: {{type: lan, network: {public}.0/24}}",
+             "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}", *more, "groups:"]
+    for group, resources in wanted.items():
+        lines += [f"  {group}:", f"    nodes: {order.get(group, '[n1, n2]')}", "    resources:",
+                  *(f"      {one}: {{{what}{'' if 'watch:' in what else often}}}" for one, what in resources.items())]
+        asked = monitors.get(group, {})
+        lines += ["    monitors:"] * bool(asked) + [f"      {one}: {{{what}}}" for one, what in asked.items()]
+    (folder / "cluster.yaml").write_text("\n".join([*lines, ""]))
+    write_key(folder)
+    for part in ("store.py", "shop.xml"):
+        shutil.copy(PARTS / part, folder / part)
+    for file, text in {"web1.cfg": ZONE, "ask": ASK}.items():
+        (folder / file).write_text(text)
+    lab: Dict[str, Any] = {
+        "lab": name, "networks": {"public": {"subnet": f"{public}.0/24"}, "private": {"subnet": f"{private}.0/24"}},
+        "disks": {"c0t1d0s0": {"size": "128M"}, "c0t2d0s0": {"size": "64M", "faults": True},
+                  "c0t5d0s6": {"size": "8M"}, **(disks or {})},
+        "nodes": {f"n{n}": {"addresses": {"public": f"{public}.{n}/24", "private": f"{private}.{n}/24"}}
+                  for n in (1, 2)},
+        "clients": {"client": {"addresses": {"public": f"{public}.200/24"}}},
+        "files": {"/etc/sundog/cluster.yaml": "cluster.yaml", "/etc/sundog/key": {"from": "key", "mode": "0600"},
+                  "/etc/sundog/web1.cfg": "web1.cfg", "/opt/shop/shop.xml": "shop.xml",
+                  FILES: {"from": "store.py", "mode": "0755"}, "/opt/shop/ask": {"from": "ask", "mode": "0755"}}}
+    for number, (place, text) in enumerate((files or {}).items()):
+        (folder / f"file{number}").write_text(text)
+        lab["files"][place] = f"file{number}"
+    (folder / "lab.yaml").write_text(json.dumps(lab))
+    return folder / "lab.yaml"
+
+
+class Watched(Site):
+    """`client` is answered by whoever serves; `net`: the number in the addresses."""
+
+    def __init__(self, lab: Lab, net: int) -> None:
+        super().__init__(lab, NODES)
+        self.net = net
+
+    def prepare(self, pools: Mapping[str, str], zone: str = "") -> None:
+        """Pools (name -> disk) and an installed zone, made on n1 by hand and let go of."""
+        for pool, disk in pools.items():
+            self.sh("n1", f"zpool create -f -o cachefile=none {pool} {disk}")
+        if zone:
+            root = "/shop/web1/root"
+            self.sh("n1", f"zonecfg -z {zone} -f /etc/sundog/web1.cfg && zoneadm -z {zone} install && "
+                    f"mkdir -p {root}/opt/shop {root}/var/svc/manifest/site && cp {FILES} {root}/opt/shop/ && "
+                    f"cp /opt/shop/shop.xml {root}/var/svc/manifest/site/ && zoneadm -z {zone} detach && "
+                    f"zonecfg -z {zone} delete -F")
+        for pool in pools:
+            self.sh("n1", f"zpool export {pool}")
+
+    def begin(self, groups: Iterable[str]) -> None:
+        """Start the cluster, and wait until these are online."""
+        self.start()
+        self.until("all groups are online", lambda: all(
+            self.entry(group).get("state") == "online" for group in groups), 60)
+
+    # ---- what users see
+
+    def asked(self, group: str, order: int = 0, within_s: float = 0.5) -> str:
+        """The host that answers the client for the group; "" if none does. `order`: a number to keep on its disk."""
+        last, port = PORTS[group]
+        request = f"POST /{order}" if order else "GET /"
+        with linux.in_network(f"/run/netns/{self.lab.places.client_netns('client')}"):
+            try:
+                with socket.create_connection((f"10.{self.net}.0.{last}", port), within_s) as server:
+                    server.sendall(f"{request} HTTP/1.0\r\n\r\n".encode())
+                    return server.makefile().read().rpartition("\n\n")[2].strip()
+            except OSError:
+                return ""
+
+    @contextmanager
+    def crowd(self, node: str, port: int, clients: int) -> Iterator[None]:
+        """So many clients who ask a server on that host, each again as soon as it has an answer."""
+        over = threading.Event()
+
+        def ask() -> None:
+            with linux.in_network(f"/run/netns/{self.lab.places.client_netns('client')}"):
+                while not over.is_set():
+                    try:
+                        with socket.create_connection((f"10.{self.net}.0.{node[1:]}", port), 10) as server:
+                            server.sendall(b"GET / HTTP/1.0\r\n\r\n")
+                            server.recv(100)
+                    except OSError:
+                        time.sleep(0.1)
+
+        crowd = [threading.Thread(target=ask) for _ in range(clients)]
+        for one in crowd:
+            one.start()
+        try:
+            yield
+        finally:
+            over.set()
+            for one in crowd:
+                one.join()
+
+    def serves(self, group: str, node: str, within_s: float) -> None:
+        """Wait until the client is answered, and the group is online there."""
+        self.until(f"{group} answers on {node}", lambda: self.asked(group) in (node, "web1")
+                   and (now := self.entry(group, node)).get("owner") == node and now["state"] == "online", within_s)
+
+    # ---- what an operator sees and does
+
+    def entry(self, group: str, ask: str = "n2") -> Dict[str, Any]:
+        return dict(self.status(ask).get("groups", {}).get(group, {}))
+
+    def watch(self, group: str, resource: str) -> Dict[str, Any]:
+        """What its owner's monitor says of it."""
+        owner = self.entry(group).get("owner") or "n1"
+        return dict(self.entry(group, owner).get("watch", {}).get(resource, {}))
+
+    def verdict(self, group: str, node: str, *words: str) -> str:
+        """Wait until `sundog explain` has these words of that host, which looks every 30 s; the line."""
+        def said() -> str:
+            rows = self.sh("n1", f"sundog explain {group}", check=False).splitlines()
+            found = next((row for row in rows if row.startswith(f"{node} ")), "")
+            return found if all(word in found for word in words) else ""
+        return str(self.until(f"explain {group} says of {node}: {words}", said, 45))
+
+    def fit(self, group: str, node: str) -> None:
+        """Wait until nothing speaks against that host."""
+        self.until(f"{group} could run on {node}", lambda: any(
+            row.split() in ([node, "fits"], [node, "chosen"]) for row in
+            self.sh("n1", f"sundog explain {group}", check=False).splitlines()), 45)
+
+    def entries(self, *codes: str) -> List[Dict[str, Any]]:
+        """What both hosts have written under these codes, in order."""
+        rows = [json.loads(line) for node in self.nodes
+                for line in self.sh(node, "cat /var/sundog/journal", check=False).splitlines()]
+        return sorted((row for row in rows if row["code"] in codes), key=lambda row: str(row["time"]))
+
+    def journal(self, *codes: str) -> List[str]:
+        return [row["text"] for row in self.entries(*codes)]
+
+    def places(self, group: str) -> Tuple[str, str]:
+        """Where the group is online, and the other host."""
+        owner = self.until(f"{group} is online", lambda: (now := self.entry(group)).get("state") == "online"
+                           and now["owner"])
+        return owner, next(node for node in self.nodes if node != owner)
+
+    def whole(self) -> None:
+        """Both hosts up, every cable in, every disk well, a cluster of two, and no failure held against any group."""
+        self.lab.heal()
+        for node in self.nodes:
+            for interface in ("net0", "net1"):
+                self.lab.plug(node, interface)
+            self.lab.disk(node, "c0t2d0s0", "ok")
+            if node not in self.lab.init_pids():
+                self.lab.boot(node)
+            self.lab.wait_booted(node, 60)
+        self.until("both hosts are in the cluster", lambda: all(
+            self.status(node).get("lease_s") is not None for node in self.nodes), 60)
+        for group, entry in self.status("n1")["groups"].items():
+            if entry["failures"]:
+                self.sh("n1", f"sundog group clear {group}")

@@ -1,0 +1,17 @@
+"""What the product notes on its host goes into a folder of the tests."""
+from typing import Iterator
+
+import pytest
+
+from sundog.solaris.net import neighbours
+from sundog.solaris.storage import pooldisks
+
+
+@pytest.fixture(autouse=True)
+def notes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
+    """Not by the test's own monkeypatch, which would then be undone last."""
+    folder = tmp_path_factory.getbasetemp() / "notes"
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(pooldisks, "FOLDER", str(folder / "pools"))
+        patch.setattr(neighbours, "ASKED", str(folder / "addresses"))
+        yield

@@ -1,0 +1,30 @@
+"""A bench's folder has the key of its cluster: nothing of it stays."""
+import contextlib
+import sys
+import tempfile
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from sunlab.demo import main as demo
+from sunlab.lab import Lab, LabError
+
+sys.path.append(str(Path(__file__).parents[2] / "bench"))
+
+import failover  # noqa: E402
+import idle  # noqa: E402
+import protection  # noqa: E402
+
+
+@pytest.mark.parametrize("bench", [failover, idle, protection, demo], ids=lambda bench: bench.__name__)
+def test_the_folder_of_a_lab_is_gone_after_it(bench: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def up(file: Path) -> Lab:
+        assert (file.parent / "key").exists()
+        raise LabError("there is no lab here")
+    monkeypatch.setattr(Lab, "up", up)
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    monkeypatch.setattr(sys, "argv", ["bench"])
+    with contextlib.suppress(LabError):
+        bench.main()
+    assert list(tmp_path.iterdir()) == []

@@ -1,0 +1,53 @@
+"""Chaos kills daemons: it must know their processes, and count no fault that did not happen."""
+import random
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any, Dict, Iterator, List, Tuple
+
+import pytest
+
+from lab import chaos, chaos_site
+from lab.chaos_site import DAEMONS, NODES
+
+TOP = Path(__file__).parents[3]
+
+
+class Running:
+    """A lab whose hosts all run."""
+
+    def init_pids(self) -> Tuple[str, ...]:
+        return NODES
+
+
+@pytest.fixture
+def daemon() -> Iterator["subprocess.Popen[bytes]"]:
+    process = subprocess.Popen([sys.executable, "-c", "import time; time.sleep(60)"])
+    yield process
+    process.kill()
+    process.wait()
+
+
+def storm(monkeypatch: pytest.MonkeyPatch, found: List[int]) -> Tuple[Dict[str, int], List[str]]:
+    """What is counted and said when a daemon is to be killed and these processes are found of it."""
+    monkeypatch.setattr(chaos_site, "pids", lambda lab, node, word: found)
+    count: Dict[str, int] = {}
+    said: List[str] = []
+    lab: Any = Running()
+    chaos.Storm(lab, random.Random(1), said.append, count).daemon()
+    return count, said
+
+
+@pytest.mark.parametrize(("name", "command"), [("sundogd", "sundogd"), ("failfast", "sundog-failfast")])
+def test_a_daemon_is_known_by_the_module_that_its_command_runs(name: str, command: str) -> None:
+    assert f"-m {DAEMONS[name]} " in (TOP / "pkg/bin" / command).read_text()
+
+
+def test_a_daemon_that_was_killed_is_counted(monkeypatch: pytest.MonkeyPatch,
+                                             daemon: "subprocess.Popen[bytes]") -> None:
+    count, said = storm(monkeypatch, [daemon.pid])
+    assert daemon.wait(20) == -9 and count == {"daemon": 1} and len(said) == 1
+
+
+def test_a_daemon_that_was_not_found_is_not_counted(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert storm(monkeypatch, []) == ({}, [])

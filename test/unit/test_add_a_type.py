@@ -1,0 +1,35 @@
+"""The page for developers is right: the type that it shows works when its two files are added, and nothing else."""
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+TOP = Path(__file__).parents[2]
+PAGE = "docs/developer/add-a-type.md"
+
+
+def test_the_type_of_the_page_is_one_file_and_its_test(tmp_path: Path) -> None:
+    text = (TOP / PAGE).read_text(encoding="utf-8")
+    files = dict(re.findall(r"`((?:lib|test)/\S+\.py)`:\n\n```python\n(.*?)```", text, re.DOTALL))
+    assert sum(code.count("\n") for code in files.values()) < 60
+    shutil.copytree(TOP / "lib/sundog", tmp_path / "lib/sundog", ignore=shutil.ignore_patterns("__pycache__"))
+    shutil.copytree(TOP / "docs", tmp_path / "docs")
+    for name in ("test/unit/test_kinds.py", "pkg/derived.py"):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(TOP / name, tmp_path / name)
+    for name, code in files.items():
+        (tmp_path / name).write_text(code, encoding="utf-8")
+
+    def run(*words: str) -> str:
+        done = subprocess.run([sys.executable, *words], cwd=tmp_path, capture_output=True, text=True, check=False,
+                              env={**os.environ, "PYTHONPATH": "lib:pkg", "PYTHONDONTWRITEBYTECODE": "1"})
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+    tests = run("-m", "pytest", "-q", "-p", "no:cacheprovider", "-k", "flag", "test/unit")
+    assert re.search(r"^[4-9] passed", tests, re.MULTILINE), tests
+    written = run("-c", "import derived; print(*derived.files().values())")
+    assert "exec='/lib/svc/method/sundog-resource flag start group=%{sundog/group}" in written
+    assert "| flag | `path` | the file | /etc/sundog/key | must be there |" in written
+    assert '"const": "flag"' in run("-c", "from sundog.cli.main import run; run(['schema'])")

@@ -1,0 +1,47 @@
+"""What root runs imports nothing that somebody else has put in the current folder, a home or the environment."""
+import os
+import subprocess
+import sys
+from pathlib import Path
+from typing import List
+
+import click
+import pytest
+import yaml
+
+TOP = Path(__file__).parents[2]
+TRAP = "import os\nos.write(2, b'TRAPPED ' + __file__.encode() + b'\\n')\nos._exit(77)\n"
+#: What `sundog` and the methods import early, and what any Python looks for when it begins.
+BAIT = ("socket", "json", "click", "yaml", "sundog", "usercustomize", "sitecustomize")
+
+
+def installed(top: Path) -> Path:
+    """The launchers and the library as the package lays them, but below `top`."""
+    (top / "usr/lib/sundog/lib").mkdir(parents=True)
+    for name, source in (("sundog", TOP / "lib/sundog"), ("click", Path(click.__file__).parent),
+                         ("yaml", Path(yaml.__file__).parent)):
+        (top / "usr/lib/sundog/lib" / name).symlink_to(source)
+    for source, target in (("pkg/python", "usr/lib/sundog/python"), ("pkg/bin/sundog", "sundog"),
+                           ("smf/sundog-resource", "sundog-resource")):
+        text = (TOP / source).read_text(encoding="utf-8").replace("/usr/lib/sundog", f"{top}/usr/lib/sundog")
+        text = text.replace("#!/sbin/sh", "#!/bin/sh").replace("/usr/bin/python3.14", sys.executable)
+        (top / target).write_text(text, encoding="utf-8")
+        (top / target).chmod(0o755)
+    return top
+
+
+@pytest.mark.parametrize("words", [["sundog", "--help"], ["sundog-resource", "zpool"]], ids=lambda words: words[0])
+def test_files_of_others_are_not_imported(tmp_path: Path, words: List[str]) -> None:
+    top = installed(tmp_path / "host")
+    version = "python{}.{}".format(*sys.version_info)
+    here, path = tmp_path / "here", tmp_path / "path"
+    site = tmp_path / f"home/.local/lib/{version}/site-packages"
+    for folder in (here, path, site):
+        folder.mkdir(parents=True)
+        for name in BAIT:
+            (folder / f"{name}.py").write_text(TRAP)
+    done = subprocess.run([str(top / words[0]), *words[1:]], cwd=here, capture_output=True, text=True, check=False,
+                          env={**os.environ, "HOME": str(tmp_path / "home"), "PYTHONPATH": str(path)})
+    assert "TRAPPED" not in done.stderr
+    assert "usage" in (done.stdout + done.stderr).lower()
+    assert not list(here.rglob("*.pyc"))
