@@ -196,7 +196,8 @@ class RedfishDevice(Device):
         elif login:
             basic = base64.b64encode(f"{own.user}:{secret(own.password_file)}".encode()).decode()
             headers["Authorization"] = f"Basic {basic}"
-        connection = http.client.HTTPSConnection(own.address, own.port, timeout=left_s, context=self._context())
+        # getaddrinfo refuses a subclass of int.
+        connection = http.client.HTTPSConnection(own.address, int(own.port), timeout=left_s, context=self._context())
         try:
             connection.request(verb, path, None if body is None else json.dumps(body), headers)
             answer = connection.getresponse()

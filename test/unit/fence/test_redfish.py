@@ -15,7 +15,7 @@ from sundog.config.model import FenceLevel
 from sundog.fence.parts.device import OFF, ON, FenceFailed, LoginRefused
 from sundog.fence.parts.sequence import switch_off
 from sundog.fence.redfish import Params as Redfish
-from sundog.fence.redfish import RedfishDevice
+from sundog.fence.redfish import Port, RedfishDevice
 
 SYSTEM = "/redfish/v1/Systems/1"
 RESETS = ["On", "ForceOff", "GracefulShutdown"]
@@ -147,7 +147,7 @@ def device(service: Service, tmp_path: Path) -> Callable[..., RedfishDevice]:
     def make(certificate: object = "unchecked", secret: str = "s3cret") -> RedfishDevice:
         password.write_text(secret + "\n")
         return RedfishDevice(FenceLevel("redfish", Redfish("127.0.0.1", "sundog", str(password), str(certificate),
-                                                           port=service.server_port), 5.0), "n1")
+                                                           port=Port(service.server_port)), 5.0), "n1")
     return make
 
 
