@@ -1,8 +1,12 @@
 """What `sundogd` is to be: a node's coordinator, or with --witness a witness. Imports only what that needs."""
+import os
 import sys
 from typing import List, Optional
 
+from sundog.solaris.urgency import be_urgent
+
 OK = 0
+STARTED_BEFORE = "/var/run/sundog/incarnation"
 HELP = """usage: sundogd [-h]
        sundogd --witness [--config FILE] [--check [--json]]
 
@@ -33,6 +37,8 @@ def main(arguments: Optional[List[str]] = None) -> int:
     if "-h" in given or "--help" in given:
         sys.stdout.write(HELP)
         return OK
+    if os.path.exists(STARTED_BEFORE):
+        be_urgent()         # the lease runs during a restart, and imports take seconds on a busy host
     from sundog.daemon.main import main as coordinator
     return coordinator(given)
 

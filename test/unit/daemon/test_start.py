@@ -54,3 +54,17 @@ def test_a_command_that_hangs_in_a_thread_does_not_keep_the_daemon_from_ending()
     """SMF starts the next one when this one is gone, and failfast resets the host at the end of the lease."""
     done = subprocess.run([sys.executable, "-c", HANGS], env={"PYTHONPATH": LIB}, timeout=60, check=False)
     assert done.returncode == 1
+
+
+RESTARTS = """
+import sys
+from sundog.daemon import start
+start.STARTED_BEFORE = sys.executable
+start.be_urgent = lambda: print("asyncio" in sys.modules)
+start.main(["refused"])
+"""
+
+
+def test_a_coordinator_that_restarts_is_urgent_before_it_imports_the_rest() -> None:
+    said = subprocess.run([sys.executable, "-c", RESTARTS], capture_output=True, text=True, timeout=60, check=True)
+    assert said.stdout == "False\n"
