@@ -22,10 +22,11 @@ class Page(NamedTuple):
 
 
 PAGES = (
-    Page("sundog", 8, "operate a Sundog cluster", "sundog [--control PATH] COMMAND [OPTIONS]", ("commands",)),
+    Page("sundog", 8, "operate a Sundog cluster", "sundog [--control PATH] COMMAND [OPTIONS]", ("commands", "rights")),
     Page("sundogd", 8, "the coordinator of a Sundog node", "svcadm enable -r sundog", ("daemons", "files", "events")),
     Page("sundog-cluster.yaml", 5, "the configuration of a Sundog cluster", "/etc/sundog/cluster.yaml",
-         ("configuration", "resources", "monitors", "fencing", "alerts")),
+         ("configuration", "placement", "resources", "monitors", "service-monitors", "host-monitors", "fencing",
+          "alerts", "cluster-links")),
 )
 #: The nroff of Solaris reads no UTF-8.
 _ASCII = str.maketrans({"…": "...", "–": "-", "—": "-", "→": "->", "µ": "u", "×": "x", "≤": "<=", "≥": ">="})
