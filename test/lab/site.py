@@ -12,25 +12,26 @@ from sunlab.lab import Lab, LabError
 
 COORDINATOR = "svc:/system/sundog/coordinator:default"
 FAILFAST = "svc:/system/sundog/failfast:default"
+#: A timeout that leaves an owner's daemons the time to restart, with other labs on the same two cores.
+RESTARTS_WITHIN_S = 8
 
 
 def layout(folder: Path, name: str, net: int, nodes: Tuple[str, ...], quorum: str = "",
            hostids: Optional[Mapping[str, str]] = None, disks: Optional[Mapping[str, Any]] = None,
            server: str = "exec, start: /usr/bin/sleep 100000 &", files: Optional[Mapping[str, str]] = None,
            links: Tuple[str, ...] = (), serial: Tuple[Mapping[str, str], ...] = (), ipv6: bool = False,
-           more: str = "") -> Path:
+           more: str = "", timeout_s: int = 3) -> Path:
     """Files of a lab of such hosts, on 10.NET and 192.168.NET, with one group of a server and an address: its lab file.
 
     `quorum`: a section of the configuration; `links`: more lines of its links; `serial`: lines that the lab has;
     `more`: other sections; `ipv6`: the second network is fd00:NET::/64;
-    `server`: type and parameters of the server; `files`: more of them, place in the node -> text. The timeout leaves a
-    killed daemon on a busy machine the time to come back. The lab is named after this process, so that several run side
-    by side.
+    `server`: type and parameters of the server; `files`: more of them, place in the node -> text. The lab is named
+    after this process, so that several run side by side.
     """
     stem, subnet, bits = (f"fd00:{net}::", f"fd00:{net}::/64", 64) if ipv6 \
         else (f"192.168.{net}.", f"192.168.{net}.0/24", 24)
     ends = {node: (f"10.{net}.0.{number}", f"{stem}{number}") for number, node in enumerate(nodes, 1)}
-    lines = ["cluster: site", "key_file: /etc/sundog/key", "timing: {timeout: 3s}", "nodes:"]
+    lines = ["cluster: site", "key_file: /etc/sundog/key", f"timing: {{timeout: {timeout_s}s}}", "nodes:"]
     lines += [f"  {node}: {{addresses: [{public}, '{private}']}}" for node, (public, private) in ends.items()]
     lines += ["links:", f"  private: {{type: lan, network: '{subnet}'}}",
               f"  public:  {{type: lan, network: 10.{net}.0.0/24}}", *(f"  {link}" for link in links),

@@ -4,7 +4,7 @@ from typing import Iterator
 
 import pytest
 
-from lab.site import COORDINATOR, Site, layout
+from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site, layout
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
@@ -21,13 +21,14 @@ WEB = """<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.
 
 
 @pytest.fixture
-def site(tmp_path: Path) -> Iterator[Site]:
-    with Lab.up(layout(tmp_path, "daemon", 81, NODES)) as lab:
+def site(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Site]:
+    with Lab.up(layout(tmp_path, "daemon", 81, NODES, **getattr(request, "param", {}))) as lab:
         for node in NODES:
             lab.wait_booted(node, 60)
         yield Site(lab, NODES)
 
 
+@pytest.mark.parametrize("site", [{"timeout_s": RESTARTS_WITHIN_S}], indirect=True)
 def test_the_group_comes_up_and_a_killed_daemon_moves_nothing(site: Site) -> None:
     site.start()
     site.until("the group is online on n1", lambda: site.owner("n2") == "n1")

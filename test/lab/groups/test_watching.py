@@ -12,6 +12,7 @@ from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(180), pytest.mark.xdist_group("watching")]
 NET = 89
+SERVER_PID = "pgrep -of '[s]tore.py 7001'"
 #: Each question costs it a third of a second of a processor.
 SUMS = """#!/usr/bin/python3 -IS
 import os, signal, socket, time
@@ -89,19 +90,22 @@ def test_a_monitor_asks_in_the_zone_and_what_one_finds_bad_is_restarted(site: Wa
     there, _ = site.places("shop")
     site.until("the zone's page is good", lambda: site.entry("shop", there)["monitors"]["inside"]["state"] == "good")
     here, _ = site.places("db")
+    before = site.sh(here, SERVER_PID)
     site.sh(here, "touch /var/tmp/odd")
     said = f"server of group db is ill on {here}: monitor odd: it says nothing (status 1)"
     site.until("the server is ill", lambda: said in site.journal("RESOURCE-ILL"))
     site.sh(here, "rm /var/tmp/odd")
+    site.until("it is restarted", lambda: site.sh(here, SERVER_PID, check=False) not in ("", before))
     site.serves("db", here, 15)
 
 
 def test_a_server_that_hangs_is_restarted_and_one_that_refuses_on_one_host_moves(site: Watched) -> None:
     here, other = site.places("db")
     site.serves("db", here, 30)             # its start command comes back before the server is one
-    site.sh(here, "kill -STOP $(pgrep -f '[s]tore.py 7001')")
-    assert not site.asked("db")
+    stopped = site.sh(here, SERVER_PID)
+    site.sh(here, f"kill -STOP {stopped}")
     site.serves("db", here, 30)
+    assert site.sh(here, SERVER_PID) != stopped
     site.sh(here, "touch /var/tmp/refuse.7001")
     try:
         site.serves("db", other, 30)

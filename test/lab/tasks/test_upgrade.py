@@ -7,7 +7,7 @@ from typing import Iterator
 import pytest
 
 from lab.client import asking, missed
-from lab.site import Site, layout
+from lab.site import RESTARTS_WITHIN_S, Site, layout
 from sunlab import image
 from sunlab.lab import Lab
 
@@ -50,7 +50,8 @@ def old(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
             install(target)
         python = target / "usr/lib/sundog/python"
         image.script(python, f'#!/bin/sh\nPYTHONPATH=/usr/lib/sundog/lib exec {image.VENV}/bin/python -s "$@"\n')
-    place = layout(tmp_path, "older", NET, NODES, server="exec, start: /usr/bin/python3 -m http.server 8000 &")
+    place = layout(tmp_path, "older", NET, NODES, server="exec, start: /usr/bin/python3 -m http.server 8000 &",
+                   timeout_s=RESTARTS_WITHIN_S)
     monkeypatch.setattr(image, "install_product", install_old)
     with Lab.up(place) as lab:
         monkeypatch.setattr(image, "install_product", install)
