@@ -1,8 +1,9 @@
-"""What the product notes on its host goes into a folder of the tests."""
+"""Unit tests leave their host alone: notes go into a folder of theirs, and no daemon in them ends the host."""
 from typing import Iterator
 
 import pytest
 
+from sundog.daemon import main
 from sundog.solaris.net import neighbours
 from sundog.solaris.storage import pooldisks
 
@@ -14,4 +15,5 @@ def notes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(pooldisks, "FOLDER", str(folder / "pools"))
         patch.setattr(neighbours, "ASKED", str(folder / "addresses"))
+        patch.setattr(main, "reset", lambda how: None)
         yield

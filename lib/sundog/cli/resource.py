@@ -10,8 +10,9 @@ def command() -> None:
     """Suspend the recovery of one resource, and resume it.
 
     \b
-    Example:
+    Examples:
       sundog resource suspend shop.db --for 1h --reason "index rebuild"
+      sundog resource resume shop.db --json
     """
 
 

@@ -7,9 +7,15 @@ from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.cli.parts.stretch import FACTOR, stretched, timeouts_of
 
 
-@click.group()
+@click.group(epilog=EXITS)
 def command() -> None:
-    """Stretch time-outs for a while, or show them."""
+    """Stretch time-outs for a while, or show them.
+
+    \b
+    Examples:
+      sundog timeouts stretch 3 --for 2h
+      sundog timeouts show --json
+    """
 
 
 @command.command(epilog=EXITS)

@@ -5,6 +5,7 @@ from sundog.core.ledger import effects, events, incarnation
 from sundog.core.ledger.frames import Body
 from sundog.core.node import Node
 from sundog.core.vote import paxos
+from sundog.kinds import FENCES
 from sundog.rehearsal.site import Site
 
 _NEVER = float("inf")
@@ -130,7 +131,7 @@ class Host:
         if level is not None or self.site.cluster.recovery.fencing != "required":
             self.site.changes(took_s)
         done = events.FenceDone(order.node, order.boot_id, level is not None, "rehearsed",
-                                barred=level is not None and level.type == "scsi")
+                                barred=level is not None and FENCES.trait(level.type, "BARS"))
         if done.ok:
             self._later(took_s, self._hosts[order.node].power_off)
         self._later(took_s, self.happen, done)

@@ -14,6 +14,7 @@ from sundog.config.model import Cluster, FenceLevel, Group, LanLink, SerialLink,
 from sundog.config.sections import paths
 from sundog.core.ledger.frames import Block
 from sundog.incident.experience import Times
+from sundog.kinds import FENCES
 
 ALL, POWER = "", "/power"
 #: For a start, a stop or a fencing that the chronicle does not have.
@@ -77,7 +78,8 @@ class Site:
 
     def fencing(self, asker: str, node: str) -> Tuple[float, Optional[FenceLevel]]:
         """How long the node's devices take, and the one that succeeds. No operator confirms anything."""
-        levels, took_s = [level for level in self.cluster.fence.get(node, ()) if level.type != "manual"], 0.0
+        levels = [level for level in self.cluster.fence.get(node, ()) if not FENCES.trait(level.type, "BY_HAND")]
+        took_s = 0.0
         for level in levels:
             dark = level.type in BUILT_IN and not self.works(node, POWER)
             address = str(getattr(level.params, "address", ""))

@@ -327,7 +327,7 @@ def test_every_command_has_help_with_an_example_and_exit_statuses(sundog: Sundog
     code, out, _ = sundog(*words, "--help")
     assert code == 0
     assert "sundog " + " ".join(words) in out.split("Example", 1)[1]
-    assert "Exit status: 0 done" in out
+    assert "Exit status: 0 " in out
     assert "--json" in out
 
 

@@ -82,9 +82,8 @@ def test_the_leader_ends_what_is_over_by_its_clock_and_nothing_else() -> None:
     node = SimpleNamespace(ledger=Ledger(upkeep=entries), leader="n2")
     daemon: Any = SimpleNamespace(name="n1", node=node, request=request, begin=asyncio.run)
     looks = ends.Ends(daemon)
-    looks.look(100.0)
+    looks.look()
     assert asked == []
     node.leader = "n1"
-    looks.look(101.0)
-    looks.look(102.0)
+    looks.look()
     assert asked == [("resume", "", "n1", str(now - 1)), ("resume", "web", "", str(now - 2))]

@@ -52,7 +52,7 @@ async def on_this_host(daemon: Daemon, names: Sequence[str]) -> List[Row]:
 
 
 def _unfenced(node: str, fences: Mapping[str, List[Row]]) -> List[str]:
-    errors = [level["error"] for level in fences.get(node, ()) if level["type"] != "manual"]
+    errors = [level["error"] for level in fences.get(node, ()) if level["state"] != "operator"]
     return [f"no fence device of {node} answers this host: {errors[0]}"] if errors and all(errors) else []
 
 

@@ -20,8 +20,9 @@ def answer(distrusted: bool = False, of: str = "", silent: str = "", version: in
     lives = dict.fromkeys(NAMES, LIFE)
     ledger = Ledger(version, voters=lives, distrusted=lives if distrusted else {})
     nodes = {name: NodeSpec(name, ("10.0.0.1",)) for name in ("n1", "n2")}
-    voting = SimpleNamespace(life=LIFE, memories=SimpleNamespace(lives=dict.fromkeys(NAMES, LIFE)), votes=True,
-                             distrust=of, arbiter=SimpleNamespace(other="n2", absent=False), is_current=current)
+    voting = SimpleNamespace(life=LIFE, memories=SimpleNamespace(lives=dict.fromkeys(NAMES, LIFE)),
+                             roll=SimpleNamespace(votes=True, distrust=of), alone=SimpleNamespace(is_current=current),
+                             arbiter=SimpleNamespace(other="n2", absent=False))
     daemon: Any = SimpleNamespace(
         name="n1", node=SimpleNamespace(leader=None, ledger=ledger, voting=voting,
                                         heard=lambda name: {} if name == silent else {"private": 99.0}),

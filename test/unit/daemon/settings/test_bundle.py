@@ -33,11 +33,16 @@ def serving(tmp_path) -> BundleServer:
     return BundleServer(asyncio.get_running_loop(), shelf, KEY, OURS, lambda *said: TOLD.append(said))
 
 
+def seat_of(server):
+    (listener,) = server._servers.values()
+    return listener.sockets[0].getsockname()
+
+
 def fetched(tmp_path, digest: str, key: bytes = KEY) -> Bundle:
     async def scene() -> Bundle:
         server = serving(tmp_path)
         await server.open([("127.0.3.1", 0)])
-        port = server._servers[0].sockets[0].getsockname()[1]    # type: ignore[attr-defined]
+        port = seat_of(server)[1]
         try:
             return await fetch([("127.0.3.1", port)], key, digest)
         finally:
@@ -83,7 +88,7 @@ def test_who_reads_along_learns_nothing_of_the_configuration(tmp_path):
     async def scene() -> None:
         server, heard = serving(tmp_path), bytearray()
         await server.open([("127.0.3.1", 0)])
-        seat = server._servers[0].sockets[0].getsockname()  # type: ignore[attr-defined]
+        seat = seat_of(server)
         assert await read_along(seat, heard, lambda relay: fetch([relay], KEY, OURS.digest)) == OURS
         assert len(heard) > len(OURS.packed())
         assert OURS.packed() not in heard and bytes.fromhex(OURS.digest) not in heard
@@ -95,7 +100,7 @@ def test_who_stands_in_between_with_a_certificate_of_his_own_is_told_nothing(tmp
     async def scene() -> None:
         server = serving(tmp_path)
         await server.open([("127.0.3.1", 0)])
-        seat, own = server._servers[0].sockets[0].getsockname(), certificate()  # type: ignore[attr-defined]
+        seat, own = seat_of(server), certificate()
         asked = []
 
         async def between(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -145,7 +150,7 @@ def test_nodes_of_the_first_release_give_and_take_as_ever(tmp_path):
         server = serving(tmp_path)
         await server.open([("127.0.3.1", 0)])
         reader, writer = await asyncio.open_connection(
-            *server._servers[0].sockets[0].getsockname())   # type: ignore[attr-defined]
+            *seat_of(server))
         challenge = await reader.readexactly(32)
         writer.write(digest + first_proof(challenge, digest))
         assert (await reader.read(1 << 20))[4:] == OURS.packed()
@@ -294,7 +299,7 @@ def test_who_proves_nothing_takes_no_more_than_some_connections(tmp_path):
     async def scene() -> None:
         server = serving(tmp_path)
         await server.open([("127.0.3.1", 0)])
-        seat = server._servers[0].sockets[0].getsockname()  # type: ignore[attr-defined]
+        seat = seat_of(server)
         strangers = [await asyncio.open_connection(*seat) for _ in range(MOST_OF_ONE)]
         for reader, _ in strangers:
             assert len(await reader.readexactly(32)) == 32
