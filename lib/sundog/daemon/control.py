@@ -30,6 +30,7 @@ SHORT_LINE = 64 << 10
 MOST_FOLLOWERS = 128
 MOST_OF_A_USER = 32
 MOST_DENIALS_A_MINUTE = 10
+_FIRST_GATHER_S = 0.01
 _GATHER_S = 0.05
 _SLOWEST_GATHER_S = 2.0
 _PACE_S = 0.003
@@ -46,6 +47,7 @@ class Control:
         self._clients = Tasks(loop, "a client of the control socket")
         self._watchers: "List[asyncio.Event]" = []
         self._soon: Optional[asyncio.TimerHandle] = None
+        self._looked_at = float("-inf")
         self._mark: object = None
         self._look_s = 0.0                              # processor time of the last look of a watcher
         self._closing = False
@@ -86,14 +88,17 @@ class Control:
         self._mark = self._mark if mark is None else mark
         if not self._watchers or routine and self._soon is not None:
             return
-        at = self.loop.time() + max(_GATHER_S, min(100 * self._look_s, _SLOWEST_GATHER_S) if routine else 0)
+        if routine:
+            at = self.loop.time() + max(_GATHER_S, min(100 * self._look_s, _SLOWEST_GATHER_S))
+        else:
+            at = max(self.loop.time() + _FIRST_GATHER_S, self._looked_at + _GATHER_S)
         if self._soon is None or self._soon.when() > at:
             if self._soon is not None:
                 self._soon.cancel()
             self._soon = self.loop.call_at(at, self._wake)
 
     def _wake(self) -> None:
-        self._soon = None
+        self._soon, self._looked_at = None, self.loop.time()
         for watcher in self._watchers:
             watcher.set()
 
@@ -103,6 +108,7 @@ class Control:
         began = time.thread_time()
         yield
         self._look_s = time.thread_time() - began
+        self._looked_at = self.loop.time()
 
     @contextmanager
     def watching(self, call: Call) -> Iterator[asyncio.Event]:

@@ -4,6 +4,7 @@ import json
 import socket
 import stat
 from contextlib import suppress
+from types import SimpleNamespace
 from typing import Any, Callable, Dict, List
 
 from sundog.daemon.backlog import MOST_WAITING, Backlog
@@ -169,6 +170,18 @@ def test_a_watcher_gets_a_line_at_every_change_and_none_for_the_passing_of_time(
         control.changed()
         assert (await call.line())["status"]["groups"]["web"]["state"] == "starting"
     serve(tmp_path, scene)
+
+
+def test_a_change_after_a_calm_is_told_sooner_than_the_next():
+    async def scene():
+        due = []
+        control = Control(SimpleNamespace(time=lambda: 0, call_at=lambda at, wake: due.append(at)), "", Counter(), None)
+        control._watchers.append(asyncio.Event())
+        control.changed()
+        control._wake()
+        control.changed()
+        return due
+    assert asyncio.run(scene()) == [0.01, 0.05]
 
 
 def test_a_watcher_that_hangs_up_is_forgotten_at_once(tmp_path):
