@@ -167,9 +167,11 @@ def _settings(top: Record, report: Report, clusters: Dict[str, List[Endpoint]]) 
             report.say(one.mark, f"tokens.{name} has the secret of another token", "give each a file of its own")
         tokens.append(token)
     oidc, own, sessions = top.record("oidc"), top.record("tls"), top.record("sessions")
+    # TLS stands in for the ID token's signature, so the provider's name is always checked (OpenID Connect Core 16.17).
     provider = Provider(
         oidc.value("issuer"), oidc.value("console_url").rstrip("/"), oidc.value("client_id"),
-        read(oidc, "secret_file", password_of), read(oidc, "ca_file", tls.trusting), oidc.value("claim", "email"),
+        read(oidc, "secret_file", password_of), read(oidc, "ca_file", lambda path: tls.trusting(path, by_name=True)),
+        oidc.value("claim", "email"),
         {name: str(found.value) for name, found in oidc.record("users").items()}) if oidc else None
     logins = tuple(str(one.value) for one in top.value("logins")) if "logins" in top \
         else (PASSWORD, OIDC) if oidc else (PASSWORD,)

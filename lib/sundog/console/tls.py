@@ -46,16 +46,17 @@ def serving(certificate: str, key: str) -> ssl.SSLContext:
     return context
 
 
-def trusting(ca_file: str) -> ssl.SSLContext:
+def trusting(ca_file: str, by_name: bool = False) -> ssl.SSLContext:
     """For a client that trusts the certificates in the file; "": the host's authorities. Raises ConfigProblem."""
     try:
         context = ssl.create_default_context(cafile=ca_file or None)
     except OSError as error:
         raise ConfigProblem(f"{ca_file}: {error.strerror}", "it holds certificates as PEM") from None
     context.minimum_version = ssl.TLSVersion.TLSv1_2
-    context.verify_flags |= _PARTIAL_CHAIN
+    # Python 3.13 is strict by default, and refuses an authority made by a plain 'openssl req -x509'.
+    context.verify_flags = (context.verify_flags | _PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT
     # A file without an authority pins the servers' own certificates, by whatever name or address they are called.
-    context.check_hostname = not ca_file or bool(context.get_ca_certs())
+    context.check_hostname = by_name or not ca_file or bool(context.get_ca_certs())
     return context
 
 

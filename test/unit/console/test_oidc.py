@@ -39,8 +39,9 @@ class Issuer(BaseHTTPRequestHandler):
         good = base64.b64decode(self.headers["Authorization"][6:]) == b"sundog:s%3Acret" \
             and encoded(hashlib.sha256(form["code_verifier"].encode()).digest()) == asked.get("code_challenge") \
             and form["redirect_uri"] == asked["redirect_uri"]
-        self.answer(*([{"id_token": f"e30.{encoded(json.dumps(claims).encode())}.x", "access_token": "a"}] if good
-                      else [{"error": "invalid_grant"}, 400]))
+        signed = ".".join(encoded(json.dumps(part).encode()) for part in ({"alg": claims.pop("alg", "RS256")}, claims))
+        self.answer(*([{"id_token": f"{signed}.x", "access_token": "a"}] if good
+                      else [{"error": "invalid_grant", "error_description": "wrong verifier"}, 400]))
 
 
 @pytest.fixture(scope="module")
@@ -73,7 +74,7 @@ def at_the_provider(console, **changes):
     return browser, f"{urlsplit(asked['redirect_uri']).path}?code=c&state={asked['state']}"
 
 
-@pytest.mark.parametrize("changes", [{}, {"email": None}], ids=["id token", "userinfo"])
+@pytest.mark.parametrize("changes", [{}, {"email": None}, {"email_verified": None}], ids=["token", "userinfo", "okta"])
 def test_a_known_address_gets_the_rights_of_its_account(console, changes):
     browser, back = at_the_provider(console, **changes)
     assert browser.get(back).headers["Location"] == "/"
@@ -86,6 +87,7 @@ def test_a_known_address_gets_the_rights_of_its_account(console, changes):
     ({"iss": "other"}, "another issuer"), ({"aud": "other"}, "another client"),
     ({"aud": ["sundog", "other"], "azp": "other"}, "another client"), ({"exp": 1}, "expired"),
     ({"exp": None}, "incomplete"), ({"nonce": None}, "another login"), ({"email_verified": False}, "not verified"),
+    ({"alg": "none"}, "not signed"), ({"nbf": 1e11}, "not valid yet"),
     ({"email": "root"}, "root has no account"), ({"email": None, "sub": "18"}, "another user")])
 def test_a_wrong_token_opens_no_session(console, changes, said):
     browser, back = at_the_provider(console, **changes)
@@ -97,4 +99,4 @@ def test_a_login_is_finished_only_by_the_browser_that_began_it(console):
     (other, own), (third, _), (_, back) = (at_the_provider(console) for _ in range(3))
     assert "not begun in this browser" in console.stranger().get(back).text
     assert "not begun in this browser" in third.get(back).text
-    assert "invalid_grant" in other.get(own).text
+    assert "invalid_grant: wrong verifier" in other.get(own).text

@@ -1,6 +1,7 @@
 """console.yaml: the manual's examples are taken, and mistakes are named at their place."""
 import re
 import shutil
+import ssl
 from pathlib import Path
 
 import pytest
@@ -53,3 +54,16 @@ def test_a_file_of_comments_means_the_own_cluster_on_localhost(load):
 def test_a_mistake_is_named_with_its_line(load, text, said):
     with pytest.raises(ConfigError, match=f"console.yaml:2:.*{said}"):
         load("\n" + text)
+
+
+def test_a_provider_is_checked_by_name_even_if_pinned_and_alike_by_every_python(load, monkeypatch):
+    def as_python_3_13(cafile):
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.load_verify_locations(cafile)
+        context.verify_flags |= ssl.VERIFY_X509_STRICT
+        return context
+
+    monkeypatch.setattr(ssl, "create_default_context", as_python_3_13)
+    trust = load(re.findall(r"```yaml\n(oidc:.*?)```", MANUAL, re.DOTALL)[0] + "  ca_file: /etc/sundog/shop.pem"
+                 ).provider.trust
+    assert trust.check_hostname and not trust.verify_flags & ssl.VERIFY_X509_STRICT

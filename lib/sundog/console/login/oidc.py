@@ -50,7 +50,8 @@ class Client:
         """The account of who has logged in at the provider."""
         provider, tokens = self._provider, self._redeem(seed, code)
         claims = self._claims(str(tokens.get("id_token")), seed)
-        if provider.claim not in claims:
+        # Okta's ID token has the address, and only its userinfo says that it is verified.
+        if provider.claim not in claims or provider.claim == "email" and "email_verified" not in claims:
             more = self._fetch(self._endpoint("userinfo"), {"Authorization": f"Bearer {tokens.get('access_token')}"})
             if more.get("sub") != claims["sub"]:
                 raise SundogError("the provider's userinfo is about another user than its ID token")
@@ -61,7 +62,8 @@ class Client:
         users = provider.users
         if provider.claim == "email":
             if claims.get("email_verified") not in (True, "true"):
-                raise SundogError(f"the provider has not verified {name}", "verify it there, or use 'claim: sub'")
+                raise SundogError(f"the provider has not verified {name}",
+                                  "verify it there, or use 'claim: sub'; with Entra ID, 'claim: oid'")
             name, users = name.lower() if name.isascii() else name, {one.lower(): users[one] for one in users}
         if name not in users:
             raise SundogError(f"{name} has no account here", "root adds it to oidc.users in console.yaml")
@@ -83,13 +85,15 @@ class Client:
     def _claims(self, token: str, seed: str) -> Dict[str, Any]:
         client = self._provider.client_id
         try:
-            _, payload, _ = token.split(".")
-            claims = dict(json.loads(base64.urlsafe_b64decode(payload + "==")))
+            *parts, signature = token.split(".")
+            header, claims = (dict(json.loads(base64.urlsafe_b64decode(part + "=="))) for part in parts)
             audience = claims["aud"] if isinstance(claims["aud"], list) else [claims["aud"]]
             party = claims.get("azp", client if len(audience) == 1 else None)
-            faults = {"is of another issuer": claims["iss"] != self._discovered["issuer"],
+            faults = {"is not signed": header["alg"] == "none" or not signature,
+                      "is of another issuer": claims["iss"] != self._discovered["issuer"],
                       "is for another client": client not in audience or party != client,
                       "has expired, by the clock of this host": not time.time() < claims["exp"] + _SKEW_S,
+                      "is not valid yet, by the clock of this host": time.time() + _SKEW_S < claims.get("nbf", 0),
                       "is of another login": claims.get("nonce") != _digest(f"nonce {seed}"),
                       "names nobody": not claims["sub"]}
         except (ValueError, KeyError, TypeError):
@@ -130,5 +134,7 @@ class Client:
         except (ValueError, TypeError):
             answer = {"error": "no JSON object"}
         if response.status != 200 or "error" in answer:
-            raise SundogError(f"{url} answers {response.status}: {answer.get('error')}", "check oidc in console.yaml")
+            said = ": ".join(f"{answer[key]!s:.300}" for key in ("error", "error_description") if key in answer)
+            raise SundogError(f"{url} answers {response.status}: {said or response.reason}",
+                              "check oidc in console.yaml")
         return answer
