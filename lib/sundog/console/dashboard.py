@@ -34,9 +34,11 @@ _PLOTS = {
 
 def dashboard() -> Dict[str, Any]:
     alarming = {"mode": "absolute", "steps": [{"color": "green", "value": None}, {"color": "red", "value": 1}]}
+    # Grafana gives "No data" the colour of the first step: all would be green while the console is down.
+    unknown = {"type": "special", "options": {"match": "null+nan", "result": {"text": "No data", "color": "#808080"}}}
     panels = [{"type": "stat", "title": title, "gridPos": {"x": 4 * index, "y": 0, "w": 4, "h": 4},
                "targets": [{"refId": "A", "expr": query, "instant": True}],
-               "fieldConfig": {"defaults": {"thresholds": alarming}, "overrides": []}}
+               "fieldConfig": {"defaults": {"thresholds": alarming, "mappings": [unknown]}, "overrides": []}}
               for index, (title, query) in enumerate(_COUNTS.items())]
     panels += [{"type": "timeseries", "title": title,
                 "gridPos": {"x": 12 * (index % 2), "y": 4 + 8 * (index // 2), "w": 12, "h": 8},
