@@ -1,5 +1,6 @@
 """The web API: clusters, their operations and their events. The coordinator that is asked decides on rights."""
 import asyncio
+import time
 from contextlib import AsyncExitStack, suppress
 from typing import Any, AsyncIterator, Dict, List, Mapping, Tuple
 
@@ -96,6 +97,7 @@ async def _events(console: Console, session: Session) -> AsyncIterator[bytes]:
     try:
         yield b"retry: 1000\n\n"
         await console.rights(session.user)
+        alive_at = time.monotonic()
         while True:
             news.clear()
             if not console.sessions.lasts(session):
@@ -108,10 +110,12 @@ async def _events(console: Console, session: Session) -> AsyncIterator[bytes]:
                 if sent.get(name, state if lost else None) != state:
                     sent[name] = state
                     yield b"event: cluster\ndata: " + feed.told(rights) + b"\n\n"
-            try:
-                await within(news.wait(), _KEEP_ALIVE_S)
-            except asyncio.TimeoutError:
-                yield b":\n\n"
+            if time.monotonic() >= alive_at:
+                alive_at = time.monotonic() + _KEEP_ALIVE_S
+                # A comment would not reach the page's script.
+                yield b"event: alive\ndata: {}\n\n"
+            with suppress(asyncio.TimeoutError):
+                await within(news.wait(), alive_at - time.monotonic())
     finally:
         console.streams[session.user].discard(news)
 

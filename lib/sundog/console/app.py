@@ -14,7 +14,7 @@ from uvicorn.protocols.http.h11_impl import H11Protocol
 
 from sundog.console import api, metrics, pages
 from sundog.console.builder import routes as builder
-from sundog.console.guard import Guard
+from sundog.console.guard import HEADERS, Guard
 from sundog.console.login import routes as login
 from sundog.console.state import Console, Refusal
 
@@ -38,7 +38,10 @@ async def _refused(request: Request, error: Any) -> Response:
 
 
 async def _defect(request: Request, error: Exception) -> Response:
-    return Refusal(500, "a defect of the console has ended the request", "see 'svcs -L sundog/console'").response()
+    response = Refusal(500, "a defect of the console has ended the request", "see 'svcs -L sundog/console'").response()
+    # Starlette sends this answer from outside of all middleware.
+    response.headers.update(HEADERS)
+    return response
 
 
 class _Connection(H11Protocol):

@@ -5,7 +5,7 @@ from starlette.datastructures import MutableHeaders
 from starlette.requests import ClientDisconnect, Request
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from sundog.console.login.sessions import COOKIE, Session
+from sundog.console.login.sessions import Session, cookie_name
 from sundog.console.settings import CONSOLE, METRICS, USER, Token
 from sundog.console.state import Refusal, address_of, console_of, same
 
@@ -42,12 +42,13 @@ class Guard:
 
 
 def _admit(request: Request) -> None:
-    """Sets request.state.session and .token. Raises Refusal."""
+    """Sets request.state.session, .token and the name of the .cookie. Raises Refusal."""
     # The router's own path: request.url is made with the Host header, which the client chooses.
     console, path, reads = console_of(request), request.scope["path"], request.method in ("GET", "HEAD")
     guarded = path.startswith(("/api/", "/metrics")) and (request.method, path) not in _PUBLIC
+    cookie = request.state.cookie = cookie_name(request.headers.get("host", ""))
     token = request.state.token = _token(request) if guarded else None
-    session = request.state.session = console.sessions.find(request.cookies.get(COOKIE, "")) if token is None \
+    session = request.state.session = console.sessions.find(request.cookies.get(cookie, "")) if token is None \
         else Session(token.user) if token.access == USER else None
     if not reads and request.headers.get("sec-fetch-site", "none") not in ("same-origin", "none"):
         raise Refusal(403, "the request comes from a page of another site")
@@ -58,7 +59,7 @@ def _admit(request: Request) -> None:
     elif guarded:
         if session is None:
             raise console.login_needed(
-                "the session has ended" if COOKIE in request.cookies else "you are not logged in")
+                "the session has ended" if cookie in request.cookies else "you are not logged in")
         if path.startswith(_RELAY):
             raise Refusal(403, "this takes a token with access 'console'")
         if not reads and not same(request.headers.get("x-csrf-token", ""), session.csrf):

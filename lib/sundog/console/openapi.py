@@ -13,7 +13,8 @@ _KINDS: Dict[str, Plain] = {
     "list": {"type": "array", "items": _TEXT}, "texts": {"type": "object", "additionalProperties": _TEXT}}
 _REFUSALS = {400: "A word is missing, unknown or of the wrong type", 401: "No session, or wrong credentials",
              403: "The right or the CSRF token is missing", 404: "No such cluster", 409: "The cluster refuses",
-             429: "Too many attempts or streams", 502: "The cluster does not answer"}
+             429: "Too many attempts or streams", 502: "The cluster does not answer",
+             "default": "Another refusal, as of a request that is too large"}
 _CLUSTER = [{"name": "cluster", "in": "path", "required": True, "schema": _TEXT}]
 _WRITES: Any = [{"session": [], "csrf": []}, {"token": []}]
 
@@ -33,7 +34,8 @@ def description() -> Plain:
         "paths": {**_own_paths(), **{f"/api/v1/clusters/{{cluster}}/{name}": {"post": _operation(name, one)}
                                      for name, one in offered().items()}},
         "components": {
-            "securitySchemes": {"session": {"type": "apiKey", "in": "cookie", "name": COOKIE},
+            "securitySchemes": {"session": {"type": "apiKey", "in": "cookie", "name": COOKIE,
+                                            "description": "With `-PORT` appended for a port other than 3123"},
                                 "csrf": {"type": "apiKey", "in": "header", "name": "X-CSRF-Token"},
                                 "token": {"type": "http", "scheme": "bearer"}},
             "responses": {str(status): {"description": text, **_content(_named("Refusal"))}
@@ -52,26 +54,27 @@ def _own_paths() -> Plain:
         "/api/v1/session": {
             "get": _method("get-session", "The user, the CSRF token, and rights by cluster", session, 401),
             "post": _method("log-in", "A new session, in a cookie", session, 400, 401, 403, 429, security=[],
-                            requestBody=_content(_object(user=_TEXT, password=_TEXT))),
+                            requestBody=_body(_object(user=_TEXT, password=_TEXT))),
             "delete": _method("log-out", "The session has ended", _content(_named("Answer")), 401, 403,
                               security=_WRITES)},
         "/api/v1/clusters": {"get": _method(
             "list-clusters", "The clusters that the user may see",
             _content(_object(clusters={"type": "array", "items": _named("Cluster")})), 401)},
         "/api/v1/events": {"get": _method(
-            "follow-events", "Event `cluster` with a Cluster, at once and at each change; `ended` when the session is",
+            "follow-events", "Event `cluster` with a Cluster, at once and at each change; `alive` every 5 s; "
+            "`ended` when the session is",
             _content(_TEXT, "text/event-stream"), 401, 429)},
         "/api/v1/relay/{cluster}": {"post": _method(
             "relay", "For other consoles: the control socket's lines, until the client closes",
             _content(_TEXT, "application/x-ndjson"), 401, 403, 404, 502, security=[{"token": []}],
-            parameters=_CLUSTER, requestBody=_content(_object(op=_TEXT)))},
+            parameters=_CLUSTER, requestBody=_body(_object(op=_TEXT)))},
         "/metrics": {"get": _method("get-metrics", "For Prometheus", _content(_TEXT, "text/plain"), 401, 403)}}
 
 
 def _operation(name: str, one: Operation) -> Plain:
     answer = '`"entries": [{…}]`' if name == "log" else one.answer
     return _method(name, answer, _content(_named("Answer")), 400, 401, 403, 404, 409, 502, security=_WRITES,
-                   tags=[one.right], parameters=_CLUSTER, requestBody=_content(_words(one.words)),
+                   tags=[one.right], parameters=_CLUSTER, requestBody=_body(_words(one.words)),
                    description=f"Takes `{AUTHORISATIONS[one.right]}`" + ", or the group's own right" * one.by_group)
 
 
@@ -86,7 +89,7 @@ def _words(words: Mapping[str, Word]) -> Plain:
 def _method(name: str, answer: str, content: Plain, *refusals: int, **more: Any) -> Plain:
     return {"operationId": name, **more, "responses": {
         "200": {"description": answer, **content},
-        **{str(status): {"$ref": f"#/components/responses/{status}"} for status in refusals}}}
+        **{str(status): {"$ref": f"#/components/responses/{status}"} for status in (*refusals, "default")}}}
 
 
 def _object(**properties: Any) -> Plain:
@@ -95,6 +98,10 @@ def _object(**properties: Any) -> Plain:
 
 def _named(schema: str) -> Plain:
     return {"$ref": f"#/components/schemas/{schema}"}
+
+
+def _body(schema: Plain) -> Plain:
+    return {"required": bool(schema["required"]), **_content(schema)}
 
 
 def _content(schema: Plain, media: str = "application/json") -> Plain:

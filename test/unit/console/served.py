@@ -78,11 +78,11 @@ class Browser:
 
     @contextmanager
     def events(self):
-        """An iterator of (event, its JSON)."""
+        """An iterator of (event, its JSON), without `alive`."""
         with self.open("GET", "/api/v1/events") as response:
             assert response.status == 200
             yield ((line[7:].strip().decode(), json.loads(response.readline()[6:]))
-                   for line in response if line.startswith(b"event: "))
+                   for line in response if line.startswith(b"event: ") and line != b"event: alive\n")
 
 
 class Served:

@@ -8,7 +8,7 @@ from contextlib import suppress
 import jsonschema
 import pytest
 
-from sundog.console import app, feed, tls
+from sundog.console import api, app, feed, tls
 from sundog.console.endpoints import Remote
 from sundog.console.login import attempts, pam
 from sundog.console.login.sessions import Sessions
@@ -81,6 +81,7 @@ def test_an_operation_added_to_the_table_is_in_the_api_and_its_description(conso
     assert root.ask("double", number=21).json["twice"] == 42
     words = described["paths"]["/api/v1/clusters/{cluster}/double"]["post"]["requestBody"]["content"]
     assert words["application/json"]["schema"]["properties"] == {"number": {"type": "integer"}}
+    assert described["paths"]["/api/v1/session"]["post"]["requestBody"]["required"]
     schemas = described["components"]["schemas"]
     jsonschema.validate(root.get("/api/v1/session").json, schemas["Session"])
     jsonschema.validate(root.get("/api/v1/clusters").json["clusters"][0], schemas["Cluster"])
@@ -106,6 +107,19 @@ def test_events_follow_the_cluster_its_silence_the_rights_and_the_session(consol
         assert [name for name, _ in events] == ["ended"]
     ann.cookies = cookies
     assert ann.ask("status").json["error"] == "the session has ended"
+
+
+def test_a_calm_stream_has_events_by_which_a_page_knows_that_it_lives(console, monkeypatch):
+    monkeypatch.setattr(api, "_KEEP_ALIVE_S", 0.001)
+    with console.browser().open("GET", "/api/v1/events") as response:
+        assert [response.readline() for _ in range(12)].count(b"event: alive\n") >= 2
+
+
+def test_logins_through_two_ports_of_localhost_keep_a_cookie_each(console):
+    browser, tunnels = console.stranger(), {"ann": {"Host": "localhost:3123"}, "root": {"Host": "localhost:3124"}}
+    for user, host in tunnels.items():
+        browser.send("POST", "/api/v1/session", {"user": user, "password": PASSWORD}, host)
+    assert [browser.send("GET", "/api/v1/session", None, host).json["user"] for host in tunnels.values()] == [*tunnels]
 
 
 def test_another_host_is_followed_when_one_is_cut_off_or_hangs(shop, tmp_path, monkeypatch):

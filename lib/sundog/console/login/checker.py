@@ -12,6 +12,7 @@ from contextlib import closing, suppress
 
 from sundog.console.login import pam
 from sundog.errors import SundogError
+from sundog.solaris.log import log
 from sundog.solaris.rbac import peer_uid
 
 WITHIN_S = 30
@@ -52,7 +53,7 @@ class Checker:
                 writer.write(json.dumps([user, password, address]).encode() + b"\n")
                 return str(json.loads(await asyncio.wait_for(reader.readline(), WITHIN_S)))
         except (OSError, ValueError, asyncio.TimeoutError):
-            raise SundogError("PAM has given no answer", "check the host's name service, then: "
+            raise SundogError("PAM has given no answer", "check the host's name service and the console's log, then: "
                               "svcadm restart sundog/console") from None
         finally:
             self._busy -= 1
@@ -70,5 +71,7 @@ def _serve(listener: socket.socket, ended: int, uid: int) -> None:
                     signal.alarm(WITHIN_S)
                     user, password, address = json.loads(asker.makefile("rb").readline(_LONGEST))
                     asker.sendall(json.dumps(pam.objection(user, password, address)).encode() + b"\n")
+                except (OSError, AttributeError, MemoryError) as error:
+                    log(f"sundog-console: PAM cannot be asked: {type(error).__name__}: {error}")
                 finally:
                     os._exit(0)

@@ -10,7 +10,6 @@ from starlette.responses import PlainTextResponse, RedirectResponse, Response
 from starlette.routing import Route
 
 from sundog.console.login import oidc
-from sundog.console.login.sessions import COOKIE, Session
 from sundog.console.settings import PASSWORD
 from sundog.console.state import Refusal, address_of, answered, body, console_of, same
 from sundog.control.rights import Rights
@@ -60,8 +59,8 @@ async def log_in(request: Request) -> Response:
         console.tell("LOGIN-FAILED", "warning", objection, user, address)
         raise console.login_needed("the user or the password is wrong, or the account is closed", "try again")
     console.attempts.succeeded(user, address)
-    session = await _begin(request, user, "by password")
-    return _with_cookie(await show(request), session)
+    await _begin(request, user, "by password")
+    return _with_cookie(request, await show(request))
 
 
 async def log_out(request: Request) -> Response:
@@ -69,7 +68,7 @@ async def log_out(request: Request) -> Response:
     console.sessions.end(request.state.session)
     console.wake()
     console.tell("LOGOUT", "notice", "logged out", request.state.session.user, address_of(request))
-    response.delete_cookie(COOKIE, secure=True, httponly=True, samesite="strict")
+    response.delete_cookie(request.state.cookie, secure=True, httponly=True, samesite="strict")
     return response
 
 
@@ -99,7 +98,8 @@ async def from_provider(request: Request) -> Response:
             raise SundogError(f"the provider says: {query.get('error', 'nothing')[:200]}")
         user = await asyncio.to_thread(client.user, seed, query["code"])
         console.attempts.succeeded(f"(oidc {address})", address)
-        response = _with_cookie(RedirectResponse("/", 303), await _begin(request, user, "by OpenID Connect"))
+        await _begin(request, user, "by OpenID Connect")
+        response = _with_cookie(request, RedirectResponse("/", 303))
     except SundogError as error:
         if not isinstance(error, Refusal):
             console.tell("LOGIN-FAILED", "warning", error.what, "", address)
@@ -121,18 +121,17 @@ def _attempt(request: Request, user: str) -> None:
         raise Refusal(429, "too many logins have failed", f"try again in {wait_s} s", wait_s=wait_s)
 
 
-async def _begin(request: Request, user: str, how: str) -> Session:
+async def _begin(request: Request, user: str, how: str) -> None:
     console = console_of(request)
     if not await console.rights(user):
         console.tell("LOGIN-FAILED", "warning", "no rights in any cluster", user, address_of(request))
         raise Refusal(403, f"{user} has no rights in any cluster", f"root allows it by: sundog allow {user} --read")
     if request.state.session is not None:
         console.sessions.end(request.state.session)
-    session = request.state.session = console.sessions.begin(user)
+    request.state.session = console.sessions.begin(user)
     console.tell("LOGIN", "notice", f"logged in {how}", user, address_of(request))
-    return session
 
 
-def _with_cookie(response: Response, session: Session) -> Response:
-    response.set_cookie(COOKIE, session.key, secure=True, httponly=True, samesite="strict")
+def _with_cookie(request: Request, response: Response) -> Response:
+    response.set_cookie(request.state.cookie, request.state.session.key, secure=True, httponly=True, samesite="strict")
     return response

@@ -1,12 +1,21 @@
 """Sessions, in memory: a restart of the console ends them."""
+import re
 import secrets
 import time
 from dataclasses import dataclass
 from typing import Callable, Dict, Optional
 
+from sundog.console.endpoints import PORT
+
 #: A browser takes a cookie of this name only over HTTPS, and for this host alone.
 COOKIE = "__Host-sundog"
 MOST_OF_A_USER = 20
+
+
+def cookie_name(host: str) -> str:
+    """By the Host header. All ports share a host's cookies, and consoles behind ssh tunnels are all on localhost."""
+    port = re.search(r":([0-9]{1,5})$", host)
+    return f"{COOKIE}-{port[1]}" if port and int(port[1]) != PORT else COOKIE
 
 
 @dataclass

@@ -3,17 +3,26 @@ import { redraw } from "./dom.js";
 import { t } from "./language.js";
 
 const RECONNECT_MS = 2000;
+// The console sends an event at least every five seconds.
+const SILENCE_MS = 15000;
 
 /** `user` stays when a session has `ended`, so that the page and its forms stay too. */
 export const session = { user: null, csrf: "", rights: {}, ended: false, logins: ["password"] };
 export const live = { clusters: new Map(), loaded: false, connected: true };
-let stream, retry;
+let stream, retry, silence;
 
 // Only the first request after a key or a click counts as use, so that a page left open lets its session end.
 let used = true;
 for (const type of ["keydown", "pointerdown"]) addEventListener(type, () => { used = true; }, true);
 // The user may have logged in again in another tab.
 addEventListener("focus", () => session.ended && connect());
+// A browser opens six connections to a host for all its tabs, so a hidden tab gives up its stream.
+document.addEventListener("visibilitychange", () => {
+  hangUp();
+  if (document.hidden || !session.user) return;
+  expectWithin(RECONNECT_MS);
+  connect();
+});
 
 /** Never throws: every failure is {ok: false, error, remedy}. */
 export async function call(method, path, body) {
@@ -26,7 +35,7 @@ export async function call(method, path, body) {
     if (response.status === 403 && answer.error?.includes("X-CSRF-Token")) reconnect();
     if (response.status === 401 && csrf === session.csrf) {
       Object.assign(session, { ended: true, logins: answer.logins ?? session.logins });
-      stream?.close();
+      hangUp();
       if (path !== "session") return { ok: false, error: t("The session had ended, so this was not done. Try again.") };
     }
     return { ok: response.ok, ...answer };
@@ -69,12 +78,33 @@ function begin({ user, csrf, rights }) {
   // Another user must not see what was fetched for the last one.
   if (session.user && session.user !== user) return location.reload();
   Object.assign(session, { user, csrf, rights, ended: false });
-  stream?.close();
+  hangUp();
+  if (document.hidden) return;
+  expectWithin(SILENCE_MS);
   stream = new EventSource("/api/v1/events");
   stream.addEventListener("cluster", (event) => take(JSON.parse(event.data)));
+  for (const name of ["cluster", "alive"]) stream.addEventListener(name, () => expectWithin(SILENCE_MS));
   stream.addEventListener("ended", () => { stream.close(); connect(); });
   stream.onopen = () => { live.connected = true; setTimeout(() => { live.loaded = true; redraw(); }, RECONNECT_MS); };
-  stream.onerror = () => { stream.close(); live.connected = false; reconnect(); redraw(); };
+  stream.onerror = lost;
+}
+
+/** A host without power closes no connection, and EventSource has no time-out. */
+function expectWithin(ms) {
+  clearTimeout(silence);
+  silence = setTimeout(lost, ms);
+}
+
+function hangUp() {
+  clearTimeout(silence);
+  stream?.close();
+}
+
+function lost() {
+  hangUp();
+  live.connected = false;
+  reconnect();
+  redraw();
 }
 
 async function take(cluster) {
