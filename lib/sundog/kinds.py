@@ -75,6 +75,16 @@ def accept() -> str:
     return f"sundog group accept {instance.partition(':')[2].partition('.')[0] if ours else 'GROUP'}"
 
 
+def defect(name: str, error: Exception) -> SundogError:
+    """What a type has raised and should not, with the line that did."""
+    from traceback import extract_tb
+    frames = extract_tb(error.__traceback__)
+    own = [one for one in frames if os.path.basename(one.filename) == f"{name.replace('-', '_')}.py"]
+    last = (own or frames)[-1]
+    return SundogError(f"type {name} is defective: {type(error).__name__}: {error}",
+                       f"see {last.filename}, line {last.lineno}")
+
+
 class Family:
     """The types of one folder. `called`: what a message calls one; `defaults`: what a type need not say of itself."""
 
@@ -99,6 +109,9 @@ class Family:
             else:
                 if hasattr(found, "Params"):
                     return found
+                if not hasattr(found, "__path__"):
+                    raise ConfigProblem(f"{found.__file__} is among the {self.called} types and has no Params",
+                                        "give it that class, or move it into parts/")
         raise ConfigProblem(f"there is no {self.called} type '{name}'", "types are " + ", ".join(self.names()))
 
     def parameters(self) -> Dict[str, type]:

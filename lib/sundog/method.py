@@ -12,7 +12,7 @@ from typing import Any, Dict, Optional, Sequence
 
 from sundog.control.client import CONTROL, STRETCH, Connection
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
-from sundog.kinds import Condition, Permit
+from sundog.kinds import Condition, Permit, defect
 from sundog.resource import module
 from sundog.solaris.log import harmless, log
 from sundog.words import made, pairs
@@ -168,6 +168,8 @@ def carry_out(method: Method, name: str) -> int:
         status, wrong = status_of(error), error
     except OSError as error:
         status, wrong = AGAIN, SundogError(f"{name} method: {error}")
+    except Exception as error:  # noqa: BLE001 (the coordinator must hear of a type's defect too)
+        status, wrong = AGAIN, defect(method.type_name, error)
     if wrong is not None and not isinstance(wrong, NotOnline):
         say(f"{name} method of {method.about['fmri'] or method.type_name}: {wrong}")
     # Who could not be asked need not be told.

@@ -4,7 +4,8 @@ svc.startd puts the values in by its tokens and quotes them for the shell, excep
 expand them; those travel as %XX. An empty value means that the parameter is absent. Each item of a list ends with a
 comma, and is written so as well.
 """
-from typing import Any, Dict, Mapping, Sequence, Type, TypeVar, get_args, get_origin
+from functools import lru_cache
+from typing import Any, Callable, Dict, Mapping, Sequence, Type, TypeVar, get_args, get_origin, get_type_hints
 
 from sundog.errors import ConfigProblem
 
@@ -12,6 +13,8 @@ EXPANDED_BY_SHELL = "%$*?[]{}~#!"
 AGAIN = "sundog apply the configuration again"
 
 P = TypeVar("P")
+#: The monitor asks at each look.
+_kinds: Callable[[Any], Dict[str, Any]] = lru_cache(None)(get_type_hints)
 
 
 def encoded(text: str, odd: str = EXPANDED_BY_SHELL) -> str:
@@ -61,7 +64,7 @@ def pairs(words: Sequence[str]) -> Dict[str, str]:
 
 def made(params: Type[P], given: Mapping[str, str]) -> P:
     """Parameters of a type from their texts, which the configuration has checked. Raises ConfigProblem."""
-    kinds: Dict[str, Any] = params.__annotations__
+    kinds = _kinds(params)
     try:
         return params(**{name: value_of(kinds[name], text) for name, text in given.items()})
     except (KeyError, TypeError):

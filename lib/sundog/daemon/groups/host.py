@@ -15,6 +15,7 @@ from sundog.daemon.groups import obstacles
 from sundog.daemon.groups.execute import Smf
 from sundog.daemon.groups.findings import Seen
 from sundog.errors import SundogError
+from sundog.kinds import defect
 from sundog.resource.parts.instances import batch, deletion, time_limits
 from sundog.resource.parts.preflight import once, problems_of
 from sundog.solaris.contract import end_all, go_on
@@ -154,6 +155,10 @@ class ThisHost(Surroundings):
         except OSError as error:
             raise SundogError(f"{name} cannot be stopped: {error.strerror}", "sundog status tells whether this host "
                               f"is well; stop {name} by hand") from error
+        except SundogError:
+            raise
+        except Exception as error:
+            raise defect(found.type, error) from error
 
     def holders(self, group: Group, name: str) -> List[str]:
         return obstacles.holders(self.host, group, name)
@@ -187,7 +192,8 @@ class ThisHost(Surroundings):
         looks = Host(once(self._looks.run, self._over.is_set))
         found: Dict[str, str] = {}
         for group in cluster.groups.values():
-            addresses = tuple(one for one in group.resources if any(isinstance(word, Cidr) for word in one.words))
+            addresses = tuple(one for one in group.resources if any(
+                isinstance(word, Cidr) or getattr(word, "exclusive", "") == "vnic" for word in one.words))
             if node in group.nodes and group.name not in active:
                 for name, text in problems_of(looks, replace(group, resources=addresses), {})[:1]:
                     found[group.name] = f"{name}: {text}"
@@ -227,7 +233,7 @@ def _is_killed(fmri: str) -> bool:
 def _came_up(host: Host, one: Resource) -> bool:
     try:
         return bool(resource.module(one.type).came_up(host, one.params))
-    except (SundogError, OSError):                      # a host whose ZFS does not answer still has its vote
+    except Exception:  # noqa: BLE001 (a host whose ZFS does not answer, or with a defective type, still has its vote)
         return False
 
 

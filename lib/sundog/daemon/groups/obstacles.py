@@ -1,7 +1,9 @@
 """What keeps a group from stopping on this host, asked of its types and of SMF's contracts. All calls block."""
-from typing import Dict, List, Sequence
+from typing import Any, Dict, List, Sequence
 
-from sundog.config.model import Group
+from sundog.config.model import Group, Resource
+from sundog.errors import SundogError
+from sundog.kinds import defect
 from sundog.resource import hook, trait
 from sundog.solaris.contract import contracts
 from sundog.solaris.host import Host
@@ -14,8 +16,18 @@ _MOST = 5                               # processes that are named; the others a
 def holders(host: Host, group: Group, name: str) -> List[str]:
     """Who would hold up the stop of a resource, as its type tells. Raises SundogError."""
     one = next(one for one in group.resources if one.name == name)
-    ask = hook(one.type, "holders")
-    return [] if ask is None else list(ask(host, one.params))
+    return list(_asked(host, one, "holders") or ())
+
+
+def _asked(host: Host, one: Resource, question: str) -> Any:
+    """None of a type without that function. Raises SundogError, also for a defect: the stop must go on."""
+    ask = hook(one.type, question)
+    try:
+        return None if ask is None else ask(host, one.params)
+    except SundogError:
+        raise
+    except Exception as error:
+        raise defect(one.type, error) from error
 
 
 def lost(host: Host, group: Group) -> str:
@@ -25,8 +37,7 @@ def lost(host: Host, group: Group) -> str:
     """
     hasty = Host(lambda argv, *, timeout_s, **more: host.run(argv, timeout_s=min(timeout_s, ANSWER_S), **more))
     for one in group.resources:
-        ask = hook(one.type, "lost")
-        why = ask(hasty, one.params) if ask is not None else ""
+        why = _asked(hasty, one, "lost")
         if why:
             return f"{one.name}: {why}"
     return ""

@@ -5,6 +5,7 @@ from typing import Callable, Dict, List, Mapping, Optional, Sequence, Tuple
 from sundog import resource
 from sundog.config.model import Group
 from sundog.errors import SundogError
+from sundog.kinds import defect
 from sundog.solaris.host import Host
 from sundog.solaris.run import Done, Run, never
 
@@ -39,4 +40,6 @@ def problems_of(host: Host, group: Group, known: Mapping[str, str] = {}) -> List
             problems.append((one.name, str(error)))
         except OSError as error:
             problems.append((one.name, f"{error.filename or 'it cannot be looked at'}: {error.strerror}"))
+        except Exception as error:  # noqa: BLE001 (a defect in one type must not end the looks at all groups)
+            problems.append((one.name, str(defect(one.type, error))))
     return problems
