@@ -3,8 +3,8 @@
 <!-- Resource type iscsi-target (docs/reference/resources.md), written by pkg/generate. The coordinator adds instances. -->
 <service_bundle type='manifest' name='sundog:resource-iscsi-target'>
 <service name='system/sundog/resource/iscsi-target' type='service' version='1'>
-	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource iscsi-target start group=%{sundog/group} resource=%{sundog/resource} target=%{sundog/target} volumes=%{sundog/volumes} initiators=%{sundog/initiators}' timeout_seconds='300'/>
-	<exec_method type='method' name='stop' exec='/lib/svc/method/sundog-resource iscsi-target stop group=%{sundog/group} resource=%{sundog/resource} target=%{sundog/target} volumes=%{sundog/volumes} initiators=%{sundog/initiators}' timeout_seconds='300'/>
+	<exec_method type='method' name='start' exec='/lib/svc/method/sundog-resource iscsi-target start group=%{sundog/group} resource=%{sundog/resource} target=%{sundog/target} volumes=%{sundog/volumes} initiators=%{sundog/initiators} sync=%{sundog/sync}' timeout_seconds='300'/>
+	<exec_method type='method' name='stop' exec='/lib/svc/method/sundog-resource iscsi-target stop group=%{sundog/group} resource=%{sundog/resource} target=%{sundog/target} volumes=%{sundog/volumes} initiators=%{sundog/initiators} sync=%{sundog/sync}' timeout_seconds='300'/>
 	<property_group name='general' type='framework'>
 		<propval name='action_authorization' type='astring' value='solaris.smf.manage.sundog'/>
 	</property_group>
@@ -17,6 +17,7 @@
 		<propval name='target' type='astring' value=''/>
 		<propval name='volumes' type='astring' value=''/>
 		<propval name='initiators' type='astring' value=''/>
+		<propval name='sync' type='astring' value=''/>
 	</property_group>
 	<stability value='Evolving'/>
 	<template>

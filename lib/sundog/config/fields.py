@@ -65,6 +65,11 @@ class Field(str):
         """What makes two values the same thing, for `exclusive`."""
         return str(self)
 
+    @property
+    def beneath(self) -> Tuple[Tuple[str, str], ...]:
+        """What it may lie on, each as `exclusive` and `identity`, the nearest first: who holds that must be needed."""
+        return ()
+
 
 class Name(Field):
     """A name in a cluster: node, link, group, resource. Becomes part of SMF instance names, where a dot separates."""
@@ -212,6 +217,23 @@ class AbsPath(Field):
         if ".." in text.split("/"):
             return "it has '..' in it"
         return super().objection(text)
+
+
+class TablePath(AbsPath):
+    """A folder as the tables of mounts and shares write it: by another spelling it is not found there."""
+
+    @classmethod
+    def objection(cls, text: str) -> str:
+        if "//" in text or "/./" in text or text.endswith(("/", "/.")):
+            return "it ends with '/', or has an empty part or '.'"
+        return super().objection(text)
+
+    @property
+    def beneath(self) -> Tuple[Tuple[str, str], ...]:
+        """ZFS mounts a file system under its name, unless it is told otherwise."""
+        parts = self.split("/")
+        above = ["/".join(parts[:length]) for length in range(len(parts), 1, -1)]
+        return tuple(one for path in above for one in (("mountpoint", path), ("dataset", path[1:]), ("pool", path[1:])))
 
 
 class RawPartition(AbsPath):

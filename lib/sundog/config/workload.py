@@ -43,6 +43,7 @@ def check(top: Record, topology: Topology, fetch: Fetch, report: Report) -> Dict
         check_zone_addresses(group, spec.record("resources"), report)
         check_order(group, spec.record("resources"), report)
     check_exclusive(top, report)
+    check_beneath(top, report)
     if not single.is_on(top):
         check_floating(top, topology, report)
         check_pools(top, report)
@@ -121,6 +122,25 @@ def check_exclusive(top: Record, report: Report) -> None:
                        "never two owners: give it to one of them")
         else:
             owners[key] = (here, place.mark)
+
+
+def check_beneath(top: Record, report: Report) -> None:
+    """Resources start at once unless one needs the other: a mount may hide another, and a stop find its pool busy."""
+    held = {(one.word.exclusive, one.word.identity): one for one in words(top) if one.word.exclusive}
+    said = set()
+    for place in words(top):
+        here, itself = place[:2], (place.word.exclusive, place.word.identity)
+        base = next((held[key] for key in place.word.beneath
+                     if key in held and key != itself and held[key][:2] != here), None)
+        if base is None or (here, base[:2]) in said:
+            continue
+        said.add((here, base[:2]))
+        what = f"{place.word} of {place.group}.{place.resource} is on {base.group}.{base.resource}"
+        if base.group != place.group:
+            report.say(place.mark, f"{what}, which may stop or move without it", "put both into one group", WARNING)
+        elif base.resource not in below(place.resource, top.record("groups").record(place.group).record("resources")):
+            report.say(place.mark, f"{what} and does not need it: they start and stop in any order",
+                       f"add {base.resource} to its needs", WARNING)
 
 
 def check_floating(top: Record, topology: Topology, report: Report) -> None:

@@ -4,7 +4,7 @@ canmount=noauto keeps an import from mounting it; what is below it goes up and d
 not made: an empty one in the place of a database would be worse than none.
 """
 import time
-from typing import Annotated, Dict, List, Mapping, NamedTuple, Optional
+from typing import Annotated, Dict, List, Mapping, NamedTuple, Optional, Tuple
 
 from sundog.config.fields import Field, Size, strangers
 from sundog.errors import ConfigProblem
@@ -12,6 +12,7 @@ from sundog.kinds import Condition, Permit, Problem, State
 from sundog.resource.parts import mounting, mounts
 from sundog.resource.parts.mounting import Mountpoint
 from sundog.solaris.host import Host
+from sundog.solaris.log import log
 from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import mnttab, zfs
 
@@ -44,6 +45,11 @@ class DatasetName(Field):
     def pool(self) -> str:
         return self.partition("/")[0]
 
+    @property
+    def beneath(self) -> Tuple[Tuple[str, str], ...]:
+        above = (self.rsplit("/", levels)[0] for levels in range(1, self.count("/")))
+        return (*(("dataset", name) for name in above), ("pool", self.pool))
+
 
 class Params(NamedTuple):
     dataset: Annotated[DatasetName, "its name, with its pool's"]
@@ -62,7 +68,9 @@ def start(host: Host, p: Params, permit: Permit) -> None:
     for name, value in wanted.items():
         if has[name] != value:
             done = host.run([zfs.ZFS, "set", f"{name}={value}", p.dataset], timeout_s=zfs.MOUNT_S)
-            if not done.ok:
+            if name == "quota" and "less than current used" in done.said:       # no other host could set it either
+                log(f"sundog: {p.dataset} holds more than {p.quota} and keeps its quota; raise that of the resource")
+            elif not done.ok:
                 raise CommandFailed(done)
     systems = zfs.file_systems(host.run, p.dataset)
     if not systems[0].mounted:

@@ -28,6 +28,7 @@ NEEDS_CHECK = 32
 DD = "/usr/bin/dd"
 LOOK_S, MOUNT_S, FSCK_S = 60.0, 300.0, 6800.0
 READ_S = 5.0
+DEV, MOST_LINKS = "/dev/", 8
 
 
 class NotRepaired(SundogError):
@@ -106,8 +107,8 @@ def check(host: Host, p: Params) -> None:
 
 def stop(host: Host, p: Params) -> None:
     """Unmount it, wherever this host has it. Raises FileSystemBusy, which names who uses it, CommandFailed."""
-    for place in places(host, p):
-        mounting.unmount(host, p.device, place)
+    for one in here(host, p):
+        mounting.unmount(host, one.source, one.place)
     left = places(host, p)
     if left:                            # the next host would write to it as well
         raise FileSystemBusy(f"{p.device} is not unmounted: something else is mounted over it on {left[0]}",
@@ -115,8 +116,26 @@ def stop(host: Host, p: Params) -> None:
 
 
 def places(host: Host, p: Params) -> List[str]:
+    return [one.place for one in here(host, p)]
+
+
+def here(host: Host, p: Params) -> List[mnttab.Mount]:
     """Where this host has it mounted, the last one first. Raises CommandFailed."""
-    return [one.place for one in reversed(mnttab.mounts(host.run)) if one.source == p.device]
+    return [one for one in reversed(mnttab.mounts(host.run)) if same_disk(one.source, p.device)]
+
+
+def same_disk(name: str, device: str) -> bool:
+    """A disk has two names where a link gives it the same one on each host."""
+    return name == device or name.startswith(DEV) and node_of(name) == node_of(device)
+
+
+def node_of(name: str) -> str:
+    """Where its links lead. Not realpath: a look into /devices may wait for a disk that is gone."""
+    for _ in range(MOST_LINKS):
+        if not name.startswith(DEV) or not os.path.islink(name):
+            break
+        name = os.path.normpath(os.path.join(os.path.dirname(name), os.readlink(name)))
+    return name
 
 
 def probe(host: Host, p: Params) -> State:
@@ -131,12 +150,13 @@ def probe(host: Host, p: Params) -> State:
 
 
 def second_look(host: Host, p: Params) -> State:
-    """A disk that stays silent is as good as gone."""
-    return State(Condition.UNKNOWN, f"{p.device} can be read") if read(host, p).ok else unreadable(p)
+    """A disk that stays silent is as good as gone; one that is busy, or changes its path, answers late."""
+    done = read(host, p, mounting.SECOND_LOOK_S)
+    return State(Condition.UNKNOWN, f"{p.device} can be read") if done.ok else unreadable(p)
 
 
-def read(host: Host, p: Params) -> Done:
-    return host.run([DD, f"if={p.device.raw}", "of=/dev/null", "bs=8k", "count=1"], timeout_s=READ_S)
+def read(host: Host, p: Params, within_s: float = READ_S) -> Done:
+    return host.run([DD, f"if={p.device.raw}", "of=/dev/null", "bs=8k", "count=1"], timeout_s=within_s)
 
 
 def unreadable(p: Params) -> State:
@@ -179,4 +199,4 @@ def booted_with(device: str) -> bool:
             rows = [line.split() for line in file if not line.startswith("#")]
     except OSError:
         return False
-    return any(len(row) > 5 and row[0] == device and row[5] == "yes" for row in rows)
+    return any(len(row) > 5 and row[5] == "yes" and same_disk(row[0], device) for row in rows)

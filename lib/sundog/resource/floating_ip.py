@@ -49,6 +49,10 @@ class Interface(Field):
             return "it does not begin with a letter and end with a digit"
         return strangers(text, "_.") or ("it is longer than 31 characters" if len(text) > 31 else "")
 
+    @property
+    def beneath(self) -> Tuple[Tuple[str, str], ...]:
+        return (("vnic", str(self)),)
+
 
 class InZone(ZoneName):
     """The zone that an address is for; another resource has the zone itself."""

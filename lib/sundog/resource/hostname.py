@@ -13,6 +13,7 @@ from sundog.config.fields import AbsPath, Address, Duration, Field, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Permit, Problem, State
 from sundog.solaris.host import Host
+from sundog.solaris.log import log
 
 TITLE = "name in DNS"
 EXAMPLE = "{type: hostname, name: shop.example.com, server: 10.0.0.53, key_file: /etc/sundog/dns.key}"
@@ -26,6 +27,7 @@ UPDATE_S, TRY_S = 50.0, 15
 ANSWER_S, TRIES = 2.0, 2
 PORT = 53
 A, AAAA, NO_SUCH_NAME = 1, 28, 3
+AUTHORITATIVE, TRUNCATED = 0x400, 0x200
 
 
 class NameNotChanged(SundogError):
@@ -72,7 +74,14 @@ def start(host: Host, p: Params, permit: Permit) -> None:
     change = (f"server {p.server}\nupdate delete {name} {kind}\nupdate add {name} {ttl_s} {kind} {address}\nsend\n")
     done = host.run([program(), "-t", str(TRY_S), *(["-k", p.key_file] if p.key_file else [])], input=change,
                     timeout_s=UPDATE_S)
-    if not done.ok:
+    state = probe(host, p)
+    # A server passes over a change to an alias, and says that all went well (RFC 2136, 3.4.2.2).
+    if done.ok and state.condition is Condition.OFFLINE:
+        raise NameNotChanged(f"{p.server} has taken the change, and {state.detail}",
+                             "name the zone's primary server; if the name is an alias (CNAME), delete that")
+    if not done.ok and state.condition is Condition.ONLINE:
+        log(f"sundog: {state.detail} already, and {p.server} takes no change of it: {done.last_line}")
+    elif not done.ok:
         raise NameNotChanged(f"{p.server} has not taken the change of {p.name} to {address}",
                              "let the zone take it: update-policy or allow-update, and the key, in its named.conf",
                              done.last_line or None)
@@ -140,6 +149,8 @@ def addresses(answer: bytes, at: int, kind: int, server: str) -> List[str]:
     flags, _, count = struct.unpack_from(">3H", answer, 2)
     if flags & 15 not in (0, NO_SUCH_NAME):
         raise NoAnswer(f"{server} refuses to answer, with code {flags & 15}")
+    if flags & (AUTHORITATIVE | TRUNCATED) != AUTHORITATIVE:
+        raise NoAnswer(f"{server} gives no whole answer from a zone of its own")
     found = []
     try:
         for _ in range(count):

@@ -5,14 +5,14 @@ from each host. Who sees what is in each host's own configuration, and so it is 
 """
 from typing import Annotated, Dict, List, Mapping, NamedTuple, Optional, Tuple
 
-from sundog.config.fields import Field, Fmri, strangers
+from sundog.config.fields import Field, Fmri, Word, strangers
 from sundog.errors import SundogError
 from sundog.kinds import Condition, Permit, Problem, State, accept
 from sundog.resource import service
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed
-from sundog.solaris.storage import units
+from sundog.solaris.storage import units, zfs
 from sundog.solaris.storage.units import ITADM, STMFADM, change
 
 TITLE = "iSCSI target"
@@ -60,11 +60,22 @@ class Volume(Field):
     def file(self) -> str:
         return units.VOLUMES[0] + self
 
+    @property
+    def beneath(self) -> Tuple[Tuple[str, str], ...]:
+        return (("pool", self.partition("/")[0]),)
+
+
+class Sync(Word):
+    """The property sync of a volume."""
+    allowed = ("always", "standard")
+
 
 class Params(NamedTuple):
     target: Annotated[TargetName, "its name, the same on each host"]
     volumes: Annotated[Tuple[Volume, ...], "what it serves, as logical units 0, 1, …"]
     initiators: Annotated[Optional[Tuple[IscsiName, ...]], "who sees them", "every initiator"] = None
+    sync: Annotated[Optional[Sync], "`always`: a write is on disk before it is confirmed; `standard`: it may be cached",
+                    "`always`"] = None
 
 
 def thing(volume: str) -> str:
@@ -86,6 +97,7 @@ def start(host: Host, p: Params, permit: Permit) -> None:
         if wanted and served.get(volume) != wanted:
             raise OtherUnit(f"{volume} has the GUID {served.get(volume)}, and the group's initiators know {wanted}",
                             f"if it was replaced on purpose: {accept()}")
+    set_sync(host, p)
     change(host.run, ITADM, "create-target", "-n", p.target, fine=CONFIGURED)
     # A target joins a group only while it is offline, and without a group it would serve what others are to serve.
     if units.targets(host.run).get(p.target) != "Offline":
@@ -109,11 +121,22 @@ def bring(host: Host, volume: Volume) -> None:
         raise
 
 
+def set_sync(host: Host, p: Params) -> None:
+    """An initiator outlives the host that has cached its writes, and does not send them again.
+
+    The unit's own switch (wcd) would not do: initiators turn the cache on again.
+    """
+    wanted = p.sync or "always"
+    for volume in p.volumes:
+        if host.run([zfs.ZFS, "get", "-H", "-o", "value", "sync", volume], timeout_s=zfs.LOOK_S).out.strip() != wanted:
+            change(host.run, zfs.ZFS, "set", f"sync={wanted}", volume)
+
+
 def show(host: Host, p: Params, unit: str, number: int) -> None:
     """Let those see it who may, and nobody besides: what a crash has left says who might once."""
     if host.run([STMFADM, "list-view", "-l", unit], timeout_s=units.LOOK_S).ok:
         change(host.run, STMFADM, "remove-view", "-l", unit, "-a")
-    for one in p.initiators or ("",):
+    for one in ("",) if p.initiators is None else p.initiators:
         change(host.run, STMFADM, "add-view", "-n", str(number), "-t", p.target, *(["-h", one] if one else []), unit)
 
 
@@ -141,7 +164,7 @@ def probe(host: Host, p: Params) -> State:
     state = units.targets(host.run).get(p.target, "")
     if not state:
         return State(Condition.OFFLINE, f"there is no target {p.target} on this host")
-    served = units.served(host.run)
+    served = units.served(host.run, online=True)
     lacking = [volume for volume in p.volumes if volume not in served]
     if state != "Online" or lacking:
         return State(Condition.FAILED, f"{lacking[0]} is not served" if lacking else f"{p.target} is {state.lower()}")

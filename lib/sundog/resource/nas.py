@@ -3,6 +3,7 @@
 A hard mount keeps its users waiting until the server is back, which is right for their data and bad for who looks at
 it: so a process of its own looks, and unmounts.
 """
+import re
 import sys
 from typing import Annotated, List, Mapping, NamedTuple, Optional
 
@@ -21,8 +22,16 @@ STARTING, STOPPING = "is being mounted", "is being unmounted"
 MOUNT_S = 110.0
 UNMOUNT_S = 30.0                        # after that it is unmounted by force, whose time is the same
 REACH_S = 8.0
-#: To look a name up may hang as well.
-REACH = "import socket, sys; socket.create_connection((sys.argv[1], 2049), 5).close()"
+#: As `python -c REACH SERVER PORT TRIES`: to look a name up may hang as well.
+REACH = """import socket, sys, time
+for attempt in range(int(sys.argv[3])):
+    time.sleep(min(attempt, 1))
+    try:
+        socket.create_connection((sys.argv[1], int(sys.argv[2])), 5).close()
+        sys.exit(0)
+    except OSError:
+        pass
+sys.exit(1)"""
 
 
 class Export(Field):
@@ -66,14 +75,22 @@ def probe(host: Host, p: Params) -> State:
 
 
 def second_look(host: Host, p: Params) -> State:
-    """Past the mount: does the server take a connection from here? Another host may reach it."""
-    if reaches(host, p.source.server):
+    """Past the mount: does the server take a connection from here? Another host may reach it.
+
+    It is asked for the whole time of a look: a server whose second head takes over is silent for all hosts alike.
+    """
+    if reaches(host, p, mounting.SECOND_LOOK_S, tries=int(mounting.SECOND_LOOK_S)):
         return State(Condition.UNKNOWN, f"{p.source.server} takes connections, and {p.mountpoint} does not answer")
     return State(Condition.FAILED, f"this host does not reach {p.source.server}", MOVE)
 
 
-def reaches(host: Host, server: str) -> bool:
-    return host.run([sys.executable, "-IS", "-c", REACH, server], timeout_s=REACH_S).ok
+def reaches(host: Host, p: Params, within_s: float = REACH_S, tries: int = 1) -> bool:
+    return host.run([sys.executable, "-IS", "-c", REACH, p.source.server, port(p), str(tries)], timeout_s=within_s).ok
+
+
+def port(p: Params) -> str:
+    named = re.search(r"(?:^|,)port=([1-9]\d*)", p.options or "")
+    return named[1] if named else "2049"
 
 
 def holders(host: Host, p: Params) -> List[str]:
@@ -83,7 +100,7 @@ def holders(host: Host, p: Params) -> List[str]:
 def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
     """Is the place free, and would the server be reached from here?"""
     problems = mounting.left_here(host, p.source, p.mountpoint)
-    if not reaches(host, p.source.server):
-        problems.append(Problem(f"this host does not reach {p.source.server}, port 2049",
+    if not reaches(host, p):
+        problems.append(Problem(f"this host does not reach {p.source.server}, port {port(p)}",
                                 f"ping {p.source.server}; getent hosts {p.source.server}"))
     return problems

@@ -4,12 +4,14 @@ NFSv4 clients get their locks back from another host only if that knows them, an
 What a server knows of them is in /var/nfs. It is kept beside the folder as well, and the next host's server reads it
 when that begins (nfs4_state.c, rfs4_ss_init; nfsd.c); one that runs already is begun anew for it.
 """
+import contextlib
+import fcntl
 import os
-from typing import Annotated, List, Mapping, NamedTuple, Optional
+from typing import Annotated, Iterator, List, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Fmri
 from sundog.errors import SundogError
-from sundog.kinds import Permit, Problem, State
+from sundog.kinds import Condition, Permit, Problem, State
 from sundog.resource import service
 from sundog.resource.parts import sharing
 from sundog.resource.parts.sharing import SharedFolder, ShareOptions
@@ -26,6 +28,7 @@ SERVER = "svc:/network/nfs/server:default"
 SHELL = "/sbin/sh"
 KNOWN, GRACE = "/var/nfs/v4_state", "/var/nfs/v4_oldstate"
 KEPT = ".nfs-clients"
+LOCK = "/var/run/sundog/nfs.lock"
 COPY_S = 20.0
 #: As `sh -c SCRIPT sundog KNOWN GRACE PLACE`; a host whose server never ran has no such folders. In the grace period a
 #: client that has not come back yet is in the second alone. A client's file has a name of its own (rfs4_ss_clid).
@@ -57,10 +60,41 @@ class Params(NamedTuple):
 
 def start(host: Host, p: Params, permit: Permit) -> None:
     """Raises ConfigProblem, CommandFailed, ServiceFailed."""
-    # Also if it is shared: on Solaris 11.4 a share is kept in the pool, and after a crash the import publishes it.
-    if os.path.isdir(p.path) and bring(host, p):
-        begin_anew(host)
-    sharing.begin(host, "nfs", SERVER, p.path, options=p.options or "")
+    is_here = os.path.isdir(p.path)                     # a pool that hangs must not hold the turn
+    with turn():
+        # Also if it is shared: on Solaris 11.4 a share is kept in the pool, and after a crash the import publishes it.
+        if is_here and bring(host, p):
+            begin_anew(host)
+        before = sharing.found("nfs", p.path)
+        if before is not None and p.options and differ(before.options, p.options):
+            shares.share(host.run, "nfs", p.path, options=p.options)
+        sharing.begin(host, "nfs", SERVER, p.path, options=p.options or "")
+
+
+def differ(listed: str, wanted: str) -> bool:
+    """The table names the usual security mode unasked."""
+    return bool(({*listed.split(",")} ^ {*wanted.split(",")}) - {"sec=sys"})
+
+
+@contextlib.contextmanager
+def turn() -> Iterator[None]:
+    """One share of the host at a time: SMF runs their methods at once, and all have one server."""
+    with contextlib.ExitStack() as held:
+        with contextlib.suppress(OSError):              # a full /var/run must fail no stop
+            lock = os.open(LOCK, os.O_RDWR | os.O_CREAT, 0o600)
+            held.callback(os.close, lock)
+            fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+def changing() -> bool:
+    """Has a share its turn?"""
+    try:
+        with open(LOCK, "rb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
+    except OSError as error:
+        return isinstance(error, BlockingIOError)
+    return False
 
 
 def bring(host: Host, p: Params) -> bool:
@@ -90,7 +124,9 @@ def begin_anew(host: Host) -> None:
 
 def stop(host: Host, p: Params) -> None:
     """Raises CommandFailed."""
-    if sharing.found("nfs", p.path) is not None:
+    with turn():
+        if sharing.found("nfs", p.path) is None:
+            return
         wrong = keep(host, p)
         if wrong:
             log(f"sundog: who the NFSv4 clients of {p.path} are cannot be noted: {wrong}")
@@ -107,7 +143,10 @@ def keep(host: Host, p: Params) -> str:
 
 
 def probe(host: Host, p: Params) -> State:
-    return sharing.look(host, "nfs", SERVER, p.path)
+    state = sharing.look(host, "nfs", SERVER, p.path)
+    if state.condition is not Condition.ONLINE and changing():
+        return State(Condition.UNKNOWN, f"{state.detail} while another share starts or stops")
+    return state
 
 
 def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:

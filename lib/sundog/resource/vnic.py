@@ -93,7 +93,9 @@ def start(host: Host, p: Params, permit: Permit) -> None:
 
 def stop(host: Host, p: Params) -> None:
     """Take it away, with the IP interface that its addresses have left. Raises VnicInUse, CommandFailed."""
-    if p.vnic not in links(host):
+    there = links(host).get(p.vnic)
+    # A stop follows the start that has refused a link of the host's own.
+    if there is None or (there.kind, there.over) != ("vnic", p.over):
         return
     on_it = holders(host, p, everybody=True)
     if not on_it and p.vnic in ipadm.interfaces(host.run):
@@ -133,7 +135,8 @@ def probe(host: Host, p: Params) -> State:
 
 def holders(host: Host, p: Params, everybody: bool = False) -> List[str]:
     """The addresses that are on it yet; `everybody`: those of the cluster, which go before it, too."""
-    there = [one for one in ipadm.addresses(host.run) if one.interface == p.vnic and one.address]
+    there = [one for one in ipadm.addresses(host.run) if one.interface == p.vnic and one.address
+             and one.name != f"{p.vnic}/linklocal"]     # it came with an IPv6 address, and goes with the interface
     return [f"address {one.address} is on {p.vnic}" for one in there
             if everybody or not one.name.endswith(f"/{label(one.address)}")]
 

@@ -1,5 +1,6 @@
 """filesystem, nas and dataset on hosts that answer from a script: mounted once, unmounted or said by whom not."""
 import os
+import socket
 import sys
 from pathlib import Path
 from typing import Any, Dict
@@ -13,7 +14,7 @@ from sundog.resource import dataset, filesystem, nas
 from sundog.resource.parts import mounting
 from sundog.resource.parts.mounting import FileSystemBusy, Mountpoint, PlaceTaken
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed
+from sundog.solaris.run import CommandFailed, Done
 from unit.scripted import Script, host
 
 PERMIT = Permit(4, False, "first start")
@@ -157,6 +158,25 @@ def test_what_the_cluster_has_mounted_below_goes_first_and_holds_nothing_up() ->
     assert filesystem.holders(here, ufs("/u")) == ["filer:/y is mounted on /u/other (nfs)"]
 
 
+def test_a_disk_that_answers_late_is_not_gone() -> None:
+    slow = Host(lambda argv, *, timeout_s: Done(tuple(argv), -9 if timeout_s < 20 else 0, "", "", timeout_s < 20, 0.0))
+    assert filesystem.second_look(slow, ufs("/u")).condition is Condition.UNKNOWN
+    assert nas.second_look(slow, far()).condition is Condition.UNKNOWN
+
+
+def test_a_disk_is_known_by_its_other_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(filesystem, "DEV", f"{tmp_path}/")
+    monkeypatch.setattr(filesystem, "VFSTAB", f"{tmp_path}/vfstab")
+    (tmp_path / "c1").symlink_to("../devices/disk@1:a")
+    (tmp_path / "shop").symlink_to("c1")
+    (tmp_path / "vfstab").write_text(f"{tmp_path}/c1 - /mnt ufs 2 yes -\n")
+    p, mounted = ufs("/u")._replace(device=filesystem.Device(tmp_path / "shop")), table(f"{tmp_path}/c1 /mnt ufs")
+    assert filesystem.booted_with(p.device) and not filesystem.booted_with(f"{tmp_path}/c2")
+    here, script = host(mount=[mounted, mounted, NOTHING], umount=NOTHING)
+    filesystem.stop(here, p)
+    assert "umount /mnt" in script.asked
+
+
 # ---- nas
 
 def far(place: str = "/far") -> nas.Params:
@@ -177,6 +197,32 @@ def test_the_mount_of_a_silent_server_is_taken_away_by_force() -> None:
     script = Script({"mount": table("filer:/export/db /far nfs"), "umount": (-9, "", ""), "umount -f": NOTHING})
     nas.stop(Host(script), far())
     assert script.asked[-2:] == ["umount /far", "umount -f /far"]
+
+
+def test_a_busy_mount_is_forced_only_if_it_does_not_answer() -> None:
+    script = Script({"mount": table("filer:/export/db /far nfs"), "umount": BUSY, "umount -f": NOTHING,
+                     "df": NOTHING, "fuser": NOTHING})
+    with pytest.raises(FileSystemBusy):
+        nas.stop(Host(script), far())
+    for df in ((-9, "", ""), (1, "", "df: cannot statvfs /far: Stale NFS file handle")):
+        script.answers["df"] = df
+        nas.stop(Host(script), far())
+        assert script.asked[-1] == "umount -f /far"
+
+
+def test_a_mount_in_the_background_is_refused() -> None:
+    with pytest.raises(BadValue, match="empty folder"):
+        mounting.MountOptions.parse("rw,bg,hard")
+
+
+def test_a_server_is_asked_at_the_port_of_the_mount() -> None:
+    with socket.socket() as server:
+        server.bind(("127.0.0.1", 0))
+        p = nas.Params(nas.Export("127.0.0.1:/x"), Mountpoint("/far"),
+                       mounting.MountOptions(f"hard,port={server.getsockname()[1]}"))
+        assert not nas.reaches(Host(), p, 60)
+        server.listen()
+        assert nas.reaches(Host(), p, 60)
 
 
 def test_a_host_that_does_not_reach_the_server_lets_another_one_try() -> None:
@@ -222,6 +268,14 @@ def test_a_dataset_gets_what_is_configured_and_is_mounted_with_what_is_below(pla
                         zfs_list=rows(f"tank/orders yes noauto off {place}"))
     dataset.start(here, ORDERS, PERMIT)
     assert len(script.asked) == 2
+
+
+def test_a_dataset_that_has_outgrown_its_quota_starts(place: Mountpoint) -> None:
+    refused = "cannot set property for 'tank/orders': size is less than current used or reserved space\n"
+    here, script = host(zfs_get=rows("canmount noauto", f"mountpoint {place}", "quota 0"), zfs_set=(1, "", refused),
+                        zfs_list=rows(f"tank/orders no noauto off {place}"), zfs=NOTHING, mount=NOTHING)
+    dataset.start(here, ORDERS._replace(quota=Size("2G")), PERMIT)
+    assert "zfs mount tank/orders" in script.asked
 
 
 def test_a_dataset_that_is_not_there_is_not_made() -> None:

@@ -64,6 +64,20 @@ def test_a_vnic_is_as_well_as_its_link(links: str, condition: Condition, problem
     assert problem in said and bool(problem) is bool(said)
 
 
+def test_the_link_local_address_of_a_floating_one_holds_no_vnic() -> None:
+    here, script = host(dladm=(0, MADE, ""), ipadm=(0, "shop0:ok\n", ""))
+    script.answers["ipadm show-addr"] = (0, "shop0/linklocal:addrconf:ok:fe80\\:\\:1/10\n", "")
+    assert vnic.holders(here, NIC) == []
+    vnic.stop(here, NIC)
+    assert "ipadm delete-ip shop0" in script.asked
+
+
+def test_a_stop_leaves_another_link_of_that_name_alone() -> None:
+    here, script = host(dladm=(0, BARE + "shop0:vnic:up:net1\n", ""))
+    vnic.stop(here, NIC)
+    assert len(script.asked) == 1
+
+
 def test_two_ways_to_write_a_mac_address_are_one() -> None:
     assert vnic.Mac.parse("02:08:20:01:02:0A").identity == vnic.Mac.parse("2:8:20:1:2:a").identity
     for wrong in ("2:8:20:1:2", "1:8:20:1:2:3", "2:8:20:1:2:g", "2:8:20:1:2:333"):
@@ -81,7 +95,7 @@ class NameServer:
 
     def __init__(self) -> None:
         self.addresses: List[str] = []
-        self.code = 0
+        self.code, self.flags = 0, 0x8400
         self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.socket.bind(("127.0.0.1", 0))
         threading.Thread(target=self.serve, daemon=True).start()
@@ -94,8 +108,8 @@ class NameServer:
             records = [struct.pack(">HHHIH", 0xC00C, 1, 1, 30, 4) + socket.inet_aton(one) for one in self.addresses]
             # An alias comes before what it leads to.
             records.insert(0, struct.pack(">HHHIH", 0xC00C, 5, 1, 30, 3) + b"\1a\0")
-            self.socket.sendto(packet[:2] + struct.pack(">5H", 0x8400 | self.code, 1, len(records), 0, 0) + packet[12:]
-                               + b"".join(records), sender)
+            head = struct.pack(">5H", self.flags | self.code, 1, len(records), 0, 0)
+            self.socket.sendto(packet[:2] + head + packet[12:] + b"".join(records), sender)
 
 
 @pytest.fixture
@@ -129,12 +143,15 @@ def test_a_server_that_is_silent_says_nothing(names: NameServer, monkeypatch: py
 def test_a_name_is_changed_in_one_step_and_its_key_is_no_argument(names: NameServer) -> None:
     said: List[Tuple[Any, Any]] = []
     here, script = host(true=NOTHING)
+    names.addresses = ["10.0.0.7"]
     here.run = lambda argv, *, timeout_s, input: said.append((argv, input)) or script(argv, timeout_s=timeout_s)
     hostname.start(here, SHOP._replace(key_file=AbsPath("/etc/dns.key"), ttl=Duration("1m")), PERMIT)
     assert said == [(["/bin/true", "-t", "15", "-k", "/etc/dns.key"],
                      "server 127.0.0.1\nupdate delete shop.example.com. A\n"
                      "update add shop.example.com. 60 A 10.0.0.7\nsend\n")]
     script.answers["true"] = (2, "", "update failed: REFUSED\n")
+    hostname.start(here, SHOP, PERMIT)                  # it leads here already
+    names.addresses = ["10.0.0.9"]
     with pytest.raises(hostname.NameNotChanged) as refused:
         hostname.start(here, SHOP, PERMIT)
     assert refused.value.said == "update failed: REFUSED"
@@ -153,3 +170,14 @@ def test_a_host_that_could_not_change_the_name_is_unfit(names: NameServer, tmp_p
     assert hostname.preflight(host()[0], p) == []
     monkeypatch.setattr(hostname, "NSUPDATE", ())
     assert "no nsupdate" in str(hostname.preflight(host()[0], p))
+
+
+def test_a_change_that_the_server_passes_over_is_no_start(names: NameServer) -> None:
+    with pytest.raises(hostname.NameNotChanged, match="CNAME"):
+        hostname.start(host(true=NOTHING)[0], SHOP, PERMIT)
+
+
+@pytest.mark.parametrize("flags", [0x8000, 0x8600])
+def test_a_referral_or_a_cut_answer_says_nothing_of_the_name(names: NameServer, flags: int) -> None:
+    names.flags = flags
+    assert hostname.probe(host()[0], SHOP).condition is Condition.UNKNOWN

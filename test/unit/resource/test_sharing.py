@@ -11,7 +11,7 @@ from sundog.config.load import examine
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit
 from sundog.resource import iscsi_target, nfs_share, parameters, smb_share
-from sundog.resource.parts.sharing import SharedFolder
+from sundog.resource.parts.sharing import SharedFolder, ShareOptions
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed, Done
 from sundog.solaris.storage import shares
@@ -61,6 +61,7 @@ def server(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Server:
     monkeypatch.setattr(shares, "TABLE", str(tmp_path / "sharetab"))
     monkeypatch.setattr(nfs_share, "KNOWN", str(tmp_path / "var/v4_state"))
     monkeypatch.setattr(nfs_share, "GRACE", str(tmp_path / "var/v4_oldstate"))
+    monkeypatch.setattr(nfs_share, "LOCK", str(tmp_path / "lock"))
     for name in ("var/v4_state", "var/v4_oldstate", "shop"):
         (tmp_path / name).mkdir(parents=True)
     return Server(tmp_path / "sharetab")
@@ -125,6 +126,38 @@ def test_clients_keep_their_locks_where_the_import_of_the_pool_has_shared_the_fo
                             f"share -F nfs -o rw {tmp_path}/shop"]
 
 
+def test_a_share_that_comes_has_the_server_alone_and_makes_no_other_ill(server: Server, tmp_path: Path) -> None:
+    (tmp_path / "shop/.nfs-clients").mkdir()
+    (tmp_path / "shop/.nfs-clients/10.0.0.7-1").touch()
+    server.table.write_text("/other\t-\tnfs\tro\n")
+    server.online.add(NFS)
+    p, seen = nfs_share.Params(SharedFolder(f"{tmp_path}/shop")), set()
+
+    def watched(argv: Sequence[str], **more: Any) -> Done:
+        assert nfs_share.changing()
+        seen.add(nfs_share.probe(Host(server), nfs_share.Params(SharedFolder("/other"))).condition)
+        return server(argv, **more)
+    nfs_share.start(Host(watched), p, PERMIT)
+    nfs_share.stop(Host(watched), p)
+    assert seen == {Condition.ONLINE, Condition.UNKNOWN} and not nfs_share.changing()
+
+
+@pytest.mark.parametrize(("listed", "again"), [("rw", True), ("rw=ann,root=bob", True), ("sec=sys,rw=ann", False)])
+def test_a_share_that_the_pool_has_brought_gets_its_options(server: Server, tmp_path: Path, listed: str,
+                                                            again: bool) -> None:
+    server.table.write_text(f"{tmp_path}/shop\t-\tnfs\t{listed}\n")
+    nfs_share.start(Host(server), nfs_share.Params(SharedFolder(f"{tmp_path}/shop"), ShareOptions("rw=ann")), PERMIT)
+    assert (f"share -F nfs -o rw=ann {tmp_path}/shop" in server.asked) is again
+
+
+def test_a_folder_that_the_table_would_spell_otherwise_is_refused(server: Server, tmp_path: Path) -> None:
+    with pytest.raises(BadValue, match="ends with '/'"):
+        SharedFolder.parse("/shop/")
+    (tmp_path / "link").symlink_to("shop")
+    with pytest.raises(ConfigProblem, match="symbolic link"):
+        nfs_share.start(Host(server), nfs_share.Params(SharedFolder(f"{tmp_path}/link")), PERMIT)
+
+
 def test_a_folder_with_other_files_is_not_taken_for_the_clients() -> None:
     assert nfs_share.ClientsFolder.parse("/shop/.nfs-clients") == "/shop/.nfs-clients"
     with pytest.raises(BadValue, match="last part"):
@@ -175,6 +208,7 @@ def target(state: str) -> Any:
 
 def comstar(**more: Any) -> Dict[str, Any]:
     return {"svcs": ONLINE, "stmfadm": NOTHING, "itadm": NOTHING, "svcprop": NOTHING, "ctstat": NOTHING,
+            "zfs": (0, "always\n", ""),
             **{f"stmfadm {name.replace('_', '-')}": answer for name, answer in more.items()}}
 
 
@@ -231,6 +265,26 @@ def test_a_target_that_a_crash_has_left_goes_and_one_without_a_disk_is_ill() -> 
     assert len(iscsi_target.preflight(host(svcs=NOTHING)[0], TARGET)) == 2
 
 
+@pytest.mark.parametrize(("sync", "changed"), [(None, "sync=always tank/a"), ("standard", "sync=standard tank/b")])
+def test_a_write_that_was_confirmed_outlives_the_host(sync: Any, changed: str) -> None:
+    script = Script(comstar(list_lu=units("A1 tank/a", "B2 tank/b")))
+    script.answers["zfs get -H -o value sync tank/a"] = (0, "standard\n", "")
+    iscsi_target.start(Host(script), TARGET._replace(sync=sync), PERMIT)
+    assert [line for line in script.asked if line.startswith("zfs set")] == [f"zfs set {changed}"]
+
+
+def test_an_empty_list_of_initiators_is_nobody() -> None:
+    script = Script(comstar(list_lu=units("A1 tank/a", "B2 tank/b")))
+    iscsi_target.start(Host(script), TARGET._replace(initiators=()), PERMIT)
+    assert not [line for line in changes(script) if line.startswith("add-view")]
+
+
+def test_a_unit_that_is_offline_is_not_served() -> None:
+    listed = units("A1 tank/a", "B2 tank/b")[1].replace("Online", "Offline", 1)
+    script = Script(comstar(list_lu=(0, listed, ""), list_target=target("Online")))
+    assert str(iscsi_target.probe(Host(script), TARGET)) == "failed: tank/a is not served"
+
+
 # ---- what the configuration is told
 
 SITE = """
@@ -255,3 +309,20 @@ def test_the_configuration_is_told_of_orders_and_disks_that_do_harm(resources: s
     found = examine(SITE.format(resources=resources), name="x", types=parameters(), fetch=lambda _: "").problems
     told = [str(one) for one in found if "web." in str(one)]
     assert len(told) == len(said) and all(text in one for text, one in zip(said, told)), told
+
+
+@pytest.mark.parametrize(("base", "upper"), [
+    ("nas, source: 'f:/x', mountpoint: /u", "nas, source: 'f:/y', mountpoint: /u/v"),
+    ("filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /u", "nfs-share, path: /u"),
+    ("zpool, pool: tank", "smb-share, path: /tank/a, name: a"), ("zpool, pool: tank", "dataset, dataset: tank/a/b"),
+    ("dataset, dataset: tank/a", "dataset, dataset: tank/a/b"),
+    ("zpool, pool: tank", f"iscsi-target, target: '{IQN}', volumes: [tank/a, tank/b]"),
+    ("vnic, vnic: shop0, over: net0", "floating-ip, address: 10.0.0.9/24, interface: shop0")])
+def test_what_lies_on_another_resource_has_to_need_it(base: str, upper: str) -> None:
+    def advice(between: str, needs: str = "") -> List[str]:
+        text = SITE.format(resources=f"a: {{type: {base}}}{between} b: {{type: {upper}{needs}}}")
+        found = examine(text, name="x", types=parameters(), fetch=str).problems
+        return [one.remedy for one in found if "is on web.a" in str(one)]
+    assert advice(",") == ["add a to its needs"]
+    assert advice(",", ", needs: [a]") == []
+    assert advice("}}, other: {nodes: [n1, n2], resources: {") == ["put both into one group"]

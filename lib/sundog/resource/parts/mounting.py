@@ -8,7 +8,7 @@ import re
 import time
 from typing import List, Optional
 
-from sundog.config.fields import AbsPath, Field, strangers
+from sundog.config.fields import Field, TablePath, strangers
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Problem, State
 from sundog.resource.parts import holding
@@ -19,6 +19,7 @@ from sundog.solaris.storage import mnttab
 UMOUNT, DF = "/usr/sbin/umount", "/usr/sbin/df"
 UNMOUNT_S = 120.0
 ANSWER_S = 10.0
+SECOND_LOOK_S = 600.0                   # watch.within shortens it
 BUSY_PAUSES_S = (0.05, 0.1, 0.2, 0.4, 0.8, 1.6, 2.0, 2.0, 2.0)
 FULL = 95                               # percent, from which an operator is told
 
@@ -31,17 +32,11 @@ class FileSystemBusy(SundogError):
     """It cannot be unmounted: somebody uses it."""
 
 
-class Mountpoint(AbsPath):
-    """Where a file system is mounted. As the mount table has it, so that it can be found there."""
+class Mountpoint(TablePath):
+    """Where a file system is mounted."""
     kind = "the place of a file system"
     example = "/shop"
     exclusive = "mountpoint"
-
-    @classmethod
-    def objection(cls, text: str) -> str:
-        if "//" in text or "/./" in text or text.endswith(("/", "/.")):
-            return "it is the root, or has an empty part or '.'"
-        return super().objection(text)
 
 
 class MountOptions(Field):
@@ -51,6 +46,8 @@ class MountOptions(Field):
 
     @classmethod
     def objection(cls, text: str) -> str:
+        if "bg" in text.split(","):
+            return "with bg a mount that fails counts as made, and what needs it would write to the empty folder"
         return strangers(text, ",=_-.:/") if text else "it is empty"
 
 
@@ -67,11 +64,16 @@ def is_mounted(host: Host, source: str, place: str) -> bool:
     return found is not None
 
 
+def refuse_link(place: str) -> None:
+    """Raises ConfigProblem."""
+    if os.path.realpath(place) != place:
+        raise ConfigProblem(f"a part of {place} is a symbolic link, and this host does not list it by that name",
+                            f"write {os.path.realpath(place)}")
+
+
 def mount(host: Host, kind: str, source: str, place: str, options: str, timeout_s: float) -> Done:
     """What mount(8) says of it; a folder for it is made where there is none. Raises ConfigProblem, OSError."""
-    if os.path.realpath(place) != place:
-        raise ConfigProblem(f"a part of {place} is a symbolic link, and the mount table does not tell it by that name",
-                            f"write {os.path.realpath(place)}")
+    refuse_link(place)
     os.makedirs(place, exist_ok=True)
     return host.run([mnttab.MOUNT, "-F", kind, *(["-o", options] if options else []), source, place],
                     timeout_s=timeout_s)
@@ -84,7 +86,8 @@ def unmount(host: Host, source: str, place: str, within_s: float = UNMOUNT_S, de
         if found is None or found.source != source:
             return
         done = host.run([UMOUNT, place], timeout_s=within_s)
-        if done.timed_out and deaf:
+        # What waits for a silent server keeps the mount busy for ever.
+        if deaf and not done.ok and (done.timed_out or look(host, source, place).condition is not Condition.ONLINE):
             done = host.run([UMOUNT, "-f", place], timeout_s=within_s)
         if done.ok:
             return

@@ -2,16 +2,17 @@
 import os
 from typing import List, Optional
 
-from sundog.config.fields import AbsPath, Field, Fmri, strangers
+from sundog.config.fields import Field, Fmri, TablePath, strangers
 from sundog.errors import ConfigProblem
 from sundog.kinds import Condition, Permit, Problem, State
 from sundog.resource import service
+from sundog.resource.parts.mounting import refuse_link
 from sundog.solaris import smf
 from sundog.solaris.host import Host
 from sundog.solaris.storage import shares
 
 
-class SharedFolder(AbsPath):
+class SharedFolder(TablePath):
     """What clients of the group see. It is to be shared before they can ask: its address needs it."""
     kind = "the path of a folder"
     example = "/shop/files"
@@ -38,6 +39,7 @@ def begin(host: Host, kind: str, server: str, place: str, name: str = "", option
     if not os.path.isdir(place):
         raise ConfigProblem(f"there is no folder {place} to be shared",
                             "have the resource need that of the file system it is on")
+    refuse_link(place)
     if found(kind, place, name) is None:
         shares.share(host.run, kind, place, name, options)
     service.start(host, service.Params(Fmri(server)), Permit(0, False, ""))

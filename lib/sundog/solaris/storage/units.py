@@ -23,22 +23,24 @@ def of(run: Run, pool: str) -> List[str]:
             for volume, unit in _volumes(done).items() if volume.partition("/")[0] == pool]
 
 
-def served(run: Run) -> Dict[str, str]:
-    """Volume -> the GUID of the logical unit that it is. Raises CommandFailed."""
+def served(run: Run, online: bool = False) -> Dict[str, str]:
+    """Volume -> the GUID of the logical unit that it is; `online`: only those that answer. Raises CommandFailed."""
     done = run([STMFADM, "list-lu", "-v"], timeout_s=LOOK_S)
     if not done.ok:
         raise CommandFailed(done, "svcadm enable svc:/system/stmf:default")
-    return _volumes(done)
+    return _volumes(done, online)
 
 
-def _volumes(done: Done) -> Dict[str, str]:
-    found, unit = {}, ""
+def _volumes(done: Done, online: bool = False) -> Dict[str, str]:
+    found, unit, state = {}, "", ""
     for line in done.out.splitlines() if done.ok else ():
         key, _, value = (part.strip() for part in line.partition(":"))
         if key == "LU Name":
             unit = value
+        elif key == "Operational Status":
+            state = value
         volume = next((value[len(folder):] for folder in VOLUMES if value.startswith(folder)), "")
-        if key == "Data File" and volume:
+        if key == "Data File" and volume and (state == "Online" or not online):
             found[volume] = unit
     return found
 
