@@ -93,8 +93,14 @@ def _connected(p: Params) -> Any:
     server = smtplib.SMTP(str(p.server), port, ours, timeout=ANSWER_S)
     try:
         server.ehlo_or_helo_if_needed()
-        if how == "starttls" or not how and server.has_extn("starttls"):
-            server.starttls(context=context(p.certificate if how else "any"))
+        if how == "starttls":
+            server.starttls(context=context(p.certificate))
+        elif not how and server.has_extn("starttls"):
+            try:
+                server.starttls(context=context("any"))
+            except OSError:             # TLS was only offered, not asked for, and no password is sent
+                server.close()
+                server = smtplib.SMTP(str(p.server), port, ours, timeout=ANSWER_S)
     except BaseException:
         server.close()
         raise

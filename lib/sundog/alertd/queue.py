@@ -34,8 +34,8 @@ class Item(NamedTuple):
 
     @property
     def news(self) -> str:
-        """What two messages have in common that say the same."""
-        return f"{self.about}: {' '.join(self.message.kinds)}"
+        """What two messages have in common that say the same. The loss of another host is other news."""
+        return f"{self.about}: {' '.join([*self.message.kinds, *('@' + node for node in self.message.nodes)])}"
 
 
 class Queue:
@@ -44,23 +44,29 @@ class Queue:
     def __init__(self, folder: str) -> None:
         self._folder = folder
         self._taken: Set[str] = set()   # sent, though their files may still be there
+        self._unwritten: Dict[str, Item] = {}           # by path: a full disk must not keep an alert from going out
 
     def put(self, alert: str, message: Message, now: float) -> None:
-        last = max((int(name.partition("-")[0]) for name in self._names()), default=0)
+        names = [*self._names(), *(os.path.basename(path) for path in self._unwritten.copy())]
+        last = max((int(name.partition("-")[0]) for name in names), default=0)
         path = os.path.join(self._folder, f"{last + 1:08}-{alert}.json")
         self._taken.discard(path)
-        self._write(Item(path, alert, now, message, ""))
+        item = Item(path, alert, now, message, "")
+        try:
+            self._write(item)
+        except OSError:
+            self._unwritten[path] = item
 
     def items(self, alert: str = "") -> List[Item]:
         """Those of an alert, or all, the oldest first."""
-        found = []
+        found = self._unwritten.copy()
         for name in self._names():
             with contextlib.suppress(OSError, ValueError, TypeError, KeyError):
                 path = os.path.join(self._folder, name)
                 with open(path, encoding="utf-8") as file:
                     kept = json.load(file)
-                found.append(Item(path, kept["alert"], kept["at"], Message(*kept["message"]), kept["error"]))
-        return [one for one in found if alert in ("", one.alert) and one.path not in self._taken]
+                found[path] = Item(path, kept["alert"], kept["at"], Message(*kept["message"]), kept["error"])
+        return [one for path, one in sorted(found.items()) if alert in ("", one.alert) and path not in self._taken]
 
     def summary(self, alerts: Mapping[str, Alert]) -> List[Dict[str, Any]]:
         """Each alert with how many messages wait here, and why."""
@@ -109,6 +115,7 @@ class Queue:
             self._write(item._replace(error=error))
 
     def drop(self, item: Item) -> None:
+        self._unwritten.pop(item.path, None)
         with contextlib.suppress(FileNotFoundError):
             os.unlink(item.path)
 

@@ -304,3 +304,26 @@ def test_who_heard_that_it_is_down_hears_at_once_that_it_serves(tmp_path: Path,
         shop.at(at + 130, db(at + 120, "GROUP-ONLINE", "n1", ""))
         shop.at(at + 132)
     assert sent == ["down", "well"] * 2
+
+
+def test_the_loss_of_a_second_host_within_the_hour_is_told_at_once(tmp_path: Path) -> None:
+    mails = MailServer()
+    with server(mails) as port:
+        shop = Shop(tmp_path, port)
+        shop.at(20, *FALLS, SERVES)
+        shop.at(620, lost(600, "n2"), db(600, "TAKEOVER", "n3", "n2 has been silent", "n2"),
+                db(609, "GROUP-ONLINE", "n3", ""))
+    assert [mail["Subject"] for mail in mails.mails] == [
+        "[shop] db runs on n2; n1 is lost", "[shop] db runs on n3; n2 is lost"]
+
+
+def test_a_message_that_cannot_be_stored_goes_out_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def full(*_: Any) -> None:
+        raise OSError(28, "No space left on device")
+    monkeypatch.setattr(queue, "write_whole", full)
+    mails = MailServer()
+    with server(mails) as port:
+        shop = Shop(tmp_path, port)
+        shop.at(20, *FALLS, SERVES)
+        assert not shop.at(22)
+    assert len(mails.mails) == 1

@@ -1,6 +1,7 @@
 """Each type of alert before a small server, or a command, that takes the message, or does not."""
 import json
 import socket
+import ssl
 import syslog
 from pathlib import Path
 from typing import Any, Dict, List
@@ -184,3 +185,13 @@ def test_a_webhook_that_has_taken_a_message_may_say_what_it_likes() -> None:
         line.sendall(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nnonsense")
     with server(act) as port:
         tell("webhook", url=f"http://127.0.0.1:{port}/")
+
+
+def test_a_relay_with_broken_tls_gets_the_mail_unless_tls_was_asked_for() -> None:
+    mails = MailServer(context=ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER))         # without a certificate
+    with server(mails) as port:
+        where = {"server": "127.0.0.1", "port": str(port), "to": "a@example.com"}
+        tell("mail", **where)
+        with pytest.raises(SundogError):
+            tell("mail", tls="starttls", certificate="any", **where)
+    assert len(mails.mails) == 1
