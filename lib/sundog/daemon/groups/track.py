@@ -222,6 +222,9 @@ class Track(Instances):
         if not self.rises:
             return self._ended(ok, reason, final)
         self._mending = ()
+        if not final and self.sweeping is not None and self.sweeping.resources == (self._restarts,):
+            # A hung server ignores its stop command. It was killed, and another restart would break off its recovery.
+            self._given_up = ""
         return self._came_up(False, reason) if final else self._start_again()
 
     # ---- looking

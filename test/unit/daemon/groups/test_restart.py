@@ -190,3 +190,15 @@ def test_and_one_that_smf_does_not_carry_out(track: Track) -> None:
         found += track.look(second, states("online", "disabled", "disabled"))
     assert found[-1] == Deactivated("web", 3, False, "SMF does not stop it: data online")
     assert len(found) == MOST_REMINDERS + 1
+
+
+@pytest.mark.parametrize(("resource", "reason"), [("ip", ""), ("data", "ip: status 1")])
+def test_a_command_that_had_to_be_killed_is_restarted_but_not_what_it_needs(resource: str, reason: str) -> None:
+    track = Track(COMMAND)
+    track.adopt(app_states("online", "online", "online"))
+    track.restart(3, resource)
+    track.outcome(COMMAND.resources[1].instance("web"), "stop", False, "status 1")
+    track.look(1, app_states("online", "maintenance", "offline"))
+    track.look(2, app_states("online", "disabled", "offline"))
+    track.swept(False, "ip: status 1")
+    assert track.outcome(GROUP, "start", True, "") == [Restarted("web", 3, resource, not reason, reason)]
