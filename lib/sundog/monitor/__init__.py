@@ -19,7 +19,7 @@ from sundog.kinds import MONITORS, Condition, State
 from sundog.link.key import password_of
 from sundog.monitor.parts.reserve import Reserve
 from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed, NotTold, Untrusted
+from sundog.monitor.parts.verdicts import NotServed, NotTold, Stalled, Untrusted
 from sundog.monitor.parts.words import Secret
 
 #: Who has said nothing three times is waited for once more, for so many times as long. It is bad if that is not enough.
@@ -27,10 +27,11 @@ PATIENT = 6
 
 
 def ask(type_name: str, params: Any, within_s: float, again: bool = False, zone: str = "",
-        reserve: Optional[Reserve] = None) -> State:
+        reserve: Optional[Reserve] = None, overdue: bool = False) -> State:
     """Ask once; `again`: after it could not be told several times. Blocks for `within_s`, or PATIENT times that.
 
     `zone`: ask from inside it. `reserve`: where a database's connection stays open until the next look.
+    `overdue`: several long looks have run out of time, so a stalled answer is bad too.
     """
     lacking = MONITORS.lacking(type_name)
     if lacking:
@@ -48,7 +49,7 @@ def ask(type_name: str, params: Any, within_s: float, again: bool = False, zone:
     except NotServed as error:
         return State(Condition.FAILED, error.what, warning=call.warning)
     except NotTold as error:
-        if again and error.silent:
+        if again and (error.silent or overdue and isinstance(error, Stalled)):
             return State(Condition.FAILED, error.what, warning=call.warning)
         if error.tells:
             call.warn(str(error))

@@ -3,7 +3,7 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Command, quoted
 from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed, NotTold
+from sundog.monitor.parts.verdicts import NotServed, NotTold, Stalled
 from sundog.monitor.parts.words import User
 
 TITLE = "command of your own"
@@ -20,9 +20,10 @@ def ask(p: Params, call: Call) -> str:
     done = call.run([SHELL, "-c", p.run], p.user or "")
     first = next((line.strip() for line in done.out.splitlines() if line.strip()), "") or done.last_line
     said = f"it says {quoted(first)}" if first else "it says nothing"
-    if done.timed_out or not 0 <= done.rc < 126:
-        how = f"did not end within {call.within_s:g} s" if done.timed_out else f"ended with status {done.rc}"
-        raise NotTold(f"{p.run.split()[0]} {how}; {said}", tells=done.rc in (126, 127))
+    if done.timed_out:
+        raise Stalled(f"{p.run.split()[0]} did not end within {call.within_s:g} s; {said}")
+    if not 0 <= done.rc < 126:
+        raise NotTold(f"{p.run.split()[0]} ended with status {done.rc}; {said}", tells=done.rc in (126, 127))
     if call.zone and done.rc and done.err.startswith("zlogin: "):
         raise NotTold(f"zone {call.zone} cannot be entered: {done.last_line}", tells=True)
     if done.rc:

@@ -37,6 +37,10 @@ PASSES_S = 5.0
 KNOWN_S = 1200.0
 #: A server that came up within some time before has twice that when it is started again, and this at least.
 COMES_UP_S = 5.0
+#: After this many long looks in a row have run out of time, a stalled answer is a hang and no longer load.
+OVERDUE_AFTER = 4
+#: "Could not tell" becomes a warning when it lasts this long.
+BLIND_S = 300.0
 LONGEST_TEXT = 500
 NEVER_GOOD = "it has found nothing good since it was configured, and moves nothing before it does"
 
@@ -83,6 +87,7 @@ class Order(NamedTuple):
     at: float
     identify: bool
     known: Mapping[str, str] = {}
+    overdue: bool = False
 
 
 class Item:
@@ -96,6 +101,8 @@ class Item:
         self.took_s: Optional[float] = None     # its last look
         self.served = False             # since it was started
         self.on_trial = False           # a monitor that came when all ran: it may itself be wrong until it finds good
+        self.timeouts = 0               # long looks in a row that ran out of time
+        self.blind = ""                 # the warning of a lasting "could not tell"
         self.told: Dict[str, Any] = {}
         self.wake_at = 0.0
         self.urgent_at = since          # an answer from before that is old
@@ -217,7 +224,10 @@ class Watch:
         if key in self._out:
             return
         item.looked_at = now
-        order = Order(item.group, item.resource, item.spec, how, after, now, now >= item.known_until, item.known or {})
+        # A monitor that was never good on this host may ask something that has no end.
+        overdue = item.timeouts >= OVERDUE_AFTER and (item.group, item.resource) in self._came_up
+        order = Order(item.group, item.resource, item.spec, how, after, now, now >= item.known_until, item.known or {},
+                      overdue)
         self._out[key] = item, order
         self.orders.append(order)
 
@@ -256,6 +266,8 @@ class Watch:
         flags = {history.PATIENT: patient, history.STARVED: look.starved, history.FIRST: item.took_s is None,
                  history.CUT_OFF: look.answer != GOOD and took_s >= limit_s, history.EXCUSED: excused}
         item.took_s = took_s
+        if look.answer == GOOD or patient and not look.starved:
+            item.timeouts = item.timeouts + 1 if flags[history.CUT_OFF] and not excused else 0
         self.samples.append((f"{item.group}.{item.resource}", history.Sample(
             now, look.answer, took_s, sum(flag for flag, holds in flags.items() if holds))))
 
@@ -322,7 +334,11 @@ class Watch:
                 state = UNSURE
                 said += f"; {ill}, which it needs, is ill" if ill else f"; is {unsure} well, which it needs?"
         late = nearly_late(item.slowest, item.spec.within_s, "within" if item.spec.is_monitor else "watch.within")
-        warnings = [text for text in (judgement.warning, late) if text]
+        if judgement.state != UNSURE:
+            item.blind = ""
+        elif not item.blind and now >= max(item.trouble_at + BLIND_S, item.since + (item.spec.start_wait_s or 0.0)):
+            item.blind = f"no look could tell for over {BLIND_S / 60:g} minutes whether it serves: {said}"
+        warnings = [text for text in (judgement.warning or item.blind, late) if text]
         told = {"op": "found", "group": item.group, "epoch": self.groups[item.group].epoch, "resource": item.resource,
                 "state": state, "said": said[:LONGEST_TEXT], "cure": judgement.cure, "known": dict(item.known or {}),
                 "warning": "; ".join(warnings)[:LONGEST_TEXT]}

@@ -12,7 +12,7 @@ from typing import Any, Callable, List, Optional, Sequence, Tuple
 from sundog.monitor.parts import inside
 from sundog.monitor.parts.files import MOST_IN_ALL, File, Raw
 from sundog.monitor.parts.reserve import Reserve
-from sundog.monitor.parts.verdicts import NotServed, NotTold, Untrusted, foreign, shown
+from sundog.monitor.parts.verdicts import NotServed, NotTold, Stalled, Untrusted, foreign, shown
 from sundog.solaris.run import Done, run
 
 LONGEST_LINE = 8192
@@ -51,9 +51,17 @@ class Call:
 
     def late(self, where: str, heard: bool) -> NotTold:
         # A server whose earlier answers took most of the time is slow, not silent.
-        heard = heard or self._until - self._heard_at < self.within_s / 2
+        heard = heard or self._heard_lately()
         said = "has not answered to the end" if heard else "says nothing"
         return NotTold(f"{where} {said} within {self.within_s:g} s", silent=not heard)
+
+    def unanswered(self, where: str, heard: bool) -> NotTold:
+        """As `late`, for a wait on the server itself."""
+        error = self.late(where, heard)
+        return error if error.silent or self._heard_lately() else Stalled(error.what)
+
+    def _heard_lately(self) -> bool:
+        return self._until - self._heard_at < self.within_s / 2
 
     def to(self, host: str, port: int) -> "Talk":
         return Talk(self, host, port)
@@ -274,7 +282,7 @@ class Talk:
         try:
             return act() or b""
         except socket.timeout:
-            raise self.call.late(self.where, self.heard) from None
+            raise self.call.unanswered(self.where, self.heard) from None
         except OSError as error:
             raise NotServed(f"{self.where} breaks the connection off: {error.strerror or error}") from None
 
@@ -302,7 +310,7 @@ class Talk:
         try:
             line = context.wrap_socket(self._line, server_hostname=name or self.host)
         except socket.timeout:
-            raise self.call.late(self.where, self.heard) from None
+            raise self.call.unanswered(self.where, self.heard) from None
         except ssl.SSLCertVerificationError as error:
             raise Untrusted(f"the certificate of {self.where} is not trusted: {error.verify_message}") from None
         except ssl.SSLError as error:

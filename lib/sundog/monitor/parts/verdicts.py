@@ -15,6 +15,10 @@ class NotTold(SundogError):
         self.silent, self.tells = silent, tells
 
 
+class Stalled(NotTold):
+    """It has begun to answer and then stood still: a hang, or heavy load."""
+
+
 class Untrusted(SundogError):
     """Its certificate is not what a client trusts."""
 

@@ -71,7 +71,7 @@ class Isolated(Database):
                 reply = json.loads(replies.readline(MOST_IN_ALL))
         except socket.timeout:
             self.close()
-            raise call.late(who, heard) from None
+            raise (call.unanswered if "statement" in request else call.late)(who, heard) from None
         except (OSError, ValueError):
             self.close()
             raise NotTold("the driver's process has ended without an answer", "check the driver's installation",

@@ -1,0 +1,83 @@
+"""A server that begins to answer and then hangs, and a "could not tell" that lasts."""
+from typing import List
+
+import pytest
+
+from sundog.link.tcp.certificate import certificate
+from sundog.monitor.parts.talk import Call
+from sundog.monitor.parts.verdicts import Stalled
+from sundog.monitord.answers import Answers
+from sundog.monitord.judge import BAD, SECOND, UNSURE, Look
+from sundog.monitord.look import look
+from sundog.monitord.watch import Order, Spec
+from unit.monitord.test_watch import WELL, World, resource
+from unit.talkers import keeps_silent, server
+
+STALLS = Look(UNSURE, "it has not answered to the end")
+
+
+def database() -> World:
+    return World(sql=resource("postgresql", start_wait_s=0.0, within_s=5.0))
+
+
+def overdue(world: World, *took_s: float) -> List[bool]:
+    """Of each long look, when they take these times."""
+    watch = world.watch
+    found: List[bool] = []
+    while len(found) < len(took_s):
+        world.now = max(world.now, watch.next_at())
+        watch.pass_time(world.now)
+        while watch.orders:
+            order = watch.orders.pop()
+            if order.how == SECOND:
+                world.now += took_s[len(found)]
+                found.append(order.overdue)
+            watch.found(world.now, order, STALLS, world.now, None)
+    return found
+
+
+def test_the_fifth_long_look_in_a_row_is_overdue_if_the_monitor_was_ever_good() -> None:
+    world = database()
+    assert not any(overdue(world, *[31] * 6))
+    world.pass_s(10)
+    assert overdue(world, *[31] * 5) == [False] * 4 + [True]
+
+
+def test_a_server_that_cancels_a_statement_in_time_begins_the_count_anew() -> None:
+    world = database()
+    world.pass_s(10)
+    assert not any(overdue(world, 31, 31, 31, 27, 31, 31, 31))
+
+
+@pytest.mark.parametrize(("heard_at", "stalled"), [(1.0, True), (20.0, False)])
+def test_a_server_that_still_sends_has_not_stalled(heard_at: float, stalled: bool) -> None:
+    now = [0.0]
+    call = Call(30.0, clock=lambda: now[0])
+    now[0] = heard_at
+    call.progress()
+    assert isinstance(call.unanswered("db", True), Stalled) == stalled
+
+
+@pytest.mark.parametrize(("is_overdue", "answer"), [(False, UNSURE), (True, BAD)])
+def test_a_hang_behind_tls_or_in_a_command_is_bad_when_overdue(is_overdue: bool, answer: str,
+                                                               monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Call, "left_s", lambda _call, _where, heard: 0.02 if heard else 60.0)
+    with server(keeps_silent, certificate().context) as port:
+        for kind, params in ("http", {"url": f"https://127.0.0.1:{port}/"}), ("command", {"run": "/bin/sleep 60"}):
+            spec = Spec(kind, params, 10.0, 60.0, (), start_wait_s=0.0)
+            found = look(Answers(), Order("web", "page", spec, SECOND, 0.0, 0.0, False, overdue=is_overdue)).look
+            assert found.answer == answer and "within 360 s" in found.said
+
+
+def test_a_lasting_could_not_tell_is_a_warning_until_it_ends() -> None:
+    world = database()
+    item = world.watch.groups["web"].items["sql"]
+    world.pass_s(1000)
+    world.answers["sql"] = Look(UNSURE, "it is shutting down")
+    world.pass_s(290)
+    assert not item.told["warning"]
+    world.pass_s(40)
+    assert item.told["warning"].endswith("5 minutes whether it serves: it is shutting down")
+    world.answers["sql"] = WELL
+    world.pass_s(10)
+    assert not item.told["warning"]
