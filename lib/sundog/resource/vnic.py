@@ -99,9 +99,7 @@ def stop(host: Host, p: Params) -> None:
         return
     on_it = holders(host, p, everybody=True)
     if not on_it and p.vnic in ipadm.interfaces(host.run):
-        done = host.run([ipadm.IPADM, "delete-ip", p.vnic], timeout_s=LOOK_S)
-        if not done.ok:
-            raise CommandFailed(done)
+        ipadm.delete_interface(host.run, p.vnic)
     done = dladm(host, "delete-vnic", "-t", p.vnic)
     if not done.ok and "busy" in done.said:
         raise VnicInUse(f"{p.vnic} is in use: {', '.join(on_it) or 'a zone may have it'}",

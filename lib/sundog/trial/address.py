@@ -147,18 +147,12 @@ class Address:
         links = self.links()
         for link in (OWN, WORLD):
             if link in plumbed:
-                self.unplumb(link)
+                ipadm.delete_interface(self.host.run, link)
             if link in links:
                 self.dladm("delete-vnic", "-t", link)
         if STUB in links:
             self.dladm("delete-etherstub", "-t", STUB)
         self.made.gone("network")
-
-    def unplumb(self, link: str) -> None:
-        """By delete-ip, which older illumos calls delete-if."""
-        done = self.host.run([ipadm.IPADM, "delete-ip", link], timeout_s=LOOK_S)
-        if not done.ok and not self.host.run([ipadm.IPADM, "delete-if", link], timeout_s=LOOK_S).ok:
-            raise CommandFailed(done)
 
     def links(self) -> List[str]:
         done = self.host.run([DLADM, "show-link", "-p", "-o", "link"], timeout_s=LOOK_S)

@@ -40,6 +40,9 @@ def test_a_vnic_goes_with_its_interface_unless_an_address_is_on_it() -> None:
     script.answers.update({"dladm show-link": (0, MADE, ""), "ipadm show-if": (0, "shop0:down\n", "")})
     vnic.stop(here, NIC)
     assert script.asked[-2:] == ["ipadm delete-ip shop0", "dladm delete-vnic -t shop0"]
+    script.answers["ipadm delete-ip"] = (1, "", "ipadm: unrecognized subcommand: 'delete-ip'\n")
+    vnic.stop(here, NIC)
+    assert script.asked[-2:] == ["ipadm delete-if shop0", "dladm delete-vnic -t shop0"]
     script.answers.update({"ipadm show-addr": (0, "shop0/v4:static:ok:10.0.0.9/24\n", ""),
                            "dladm delete-vnic": (1, "", "dladm: vnic deletion failed: link busy\n")})
     with pytest.raises(vnic.VnicInUse, match=r"address 10\.0\.0\.9 is on shop0"):

@@ -141,6 +141,13 @@ def create_interface(run: Run, name: str) -> None:
             raise CommandFailed(done, "dladm show-link names the links of this host")
 
 
+def delete_interface(run: Run, name: str) -> None:
+    """By delete-ip, which older illumos calls delete-if. Raises CommandFailed."""
+    done = run([IPADM, "delete-ip", name], timeout_s=PATIENCE_S)
+    if not done.ok and not run([IPADM, "delete-if", name], timeout_s=PATIENCE_S).ok:
+        raise CommandFailed(done)
+
+
 def delete_address(run: Run, name: str) -> None:
     """Raises CommandFailed; an object that is not there is no error."""
     done = run([IPADM, "delete-addr", name], timeout_s=PATIENCE_S)
