@@ -85,6 +85,9 @@ def start(host: Host, p: Params, permit: Permit) -> None:
     for one in systems[1:]:
         if one.wanted and not one.mounted:
             zfs.mount(host.run, one.name)
+    # zfs mount does not share what sharenfs and sharesmb ask for, as an import does.
+    for wrong in zfs.share(host.run, p.dataset):
+        log(f"sundog: {wrong}")
 
 
 def properties(host: Host, p: Params) -> Dict[str, str]:

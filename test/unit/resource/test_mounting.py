@@ -82,6 +82,14 @@ def test_a_link_is_named_by_where_it_leads(tmp_path: Path) -> None:
     assert refused.value.remedy == "write /nowhere"
 
 
+def test_an_unmount_that_only_waits_to_tell_a_silent_server_is_done() -> None:
+    p = nas.Params(nas.Export("f:/x"), Mountpoint("/u"))
+    late = [(-9, "", ""), (1, "", "umount: /u not mounted\n")]
+    nas.stop(host(mount=[table("f:/x /u nfs"), NOTHING], umount=list(late))[0], p)
+    with pytest.raises(CommandFailed):
+        nas.stop(host(mount=table("f:/x /u nfs"), umount=late)[0], p)
+
+
 def test_an_unmount_waits_a_moment_and_then_says_who_holds_it() -> None:
     mounted = table(f"{DISK} /u ufs", "/u/x /y lofs")
     here, script = host(mount=[mounted, mounted, mounted, NOTHING], umount=[BUSY, NOTHING])
@@ -267,7 +275,14 @@ def test_a_dataset_gets_what_is_configured_and_is_mounted_with_what_is_below(pla
     here, script = host(zfs_get=rows("canmount noauto", f"mountpoint {place}", "quota 0"),
                         zfs_list=rows(f"tank/orders yes noauto off {place}"))
     dataset.start(here, ORDERS, PERMIT)
-    assert len(script.asked) == 2
+    assert {line.split()[1] for line in script.asked} == {"get", "list"}
+
+
+def test_a_dataset_is_shared_as_its_properties_say(place: Mountpoint) -> None:
+    here, script = host(zfs_get=rows("canmount noauto", f"mountpoint {place}"), zfs=NOTHING, zfs_list=[
+        rows(f"tank/orders yes noauto off {place}"), rows(f"tank/orders yes off {place} rw off")])
+    dataset.start(here, ORDERS, PERMIT)
+    assert script.asked[-1] == "zfs share tank/orders"
 
 
 def test_a_dataset_that_has_outgrown_its_quota_starts(place: Mountpoint) -> None:

@@ -92,6 +92,9 @@ def unmount(host: Host, source: str, place: str, within_s: float = UNMOUNT_S, de
         if done.ok:
             return
         if "busy" not in done.said.lower():
+            # NFSv3 unmounts first, and then waits to tell the server (nfs/umount/umount.c, inform_server).
+            if there(host, place) != found:
+                return
             raise CommandFailed(done)
         if pause_s is None:
             break
