@@ -3,15 +3,17 @@
 The GUID by which an initiator knows a disk is kept in the volume: import-lu brings it along, so the disk is the same
 from each host. Who sees what is in each host's own configuration, and so it is laid down anew at each start.
 """
-from typing import Annotated, Dict, List, Mapping, NamedTuple, Optional, Tuple
+import re
+import time
+from typing import Annotated, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from sundog.config.fields import Field, Fmri, Word, strangers
-from sundog.errors import SundogError
+from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import Condition, Permit, Problem, State, accept
 from sundog.resource import service
 from sundog.solaris import smf
 from sundog.solaris.host import Host
-from sundog.solaris.run import CommandFailed
+from sundog.solaris.run import CommandFailed, Done
 from sundog.solaris.storage import units, zfs
 from sundog.solaris.storage.units import ITADM, STMFADM, change
 
@@ -22,6 +24,7 @@ STARTING, STOPPING = "is being served", "is being withdrawn"
 
 SERVICES = ("svc:/system/stmf:default", "svc:/network/iscsi/target:default")
 THERE, CONFIGURED, NONE = "already exists", "already configured", "not found"
+PAUSES_S = (0.1, 0.2, 0.5, 1.0, *[2.0] * 20)
 
 
 class OtherUnit(SundogError):
@@ -29,13 +32,15 @@ class OtherUnit(SundogError):
 
 
 class IscsiName(Field):
-    """The name of an initiator or a target (RFC 7143, 4.2.7). COMSTAR has them in small letters."""
+    """The name of an initiator or a target (RFC 7143, 4.2.7). It is spelt as COMSTAR lists it."""
     kind = "the name of an iSCSI node"
     example = "iqn.2026-01.com.example:shop"
 
     @classmethod
     def objection(cls, text: str) -> str:
-        if not text.startswith(("iqn.", "eui.")) or text != text.lower() and text.startswith("iqn."):
+        if text.startswith("eui."):
+            return "" if re.fullmatch("[0-9A-F]{16}", text[4:]) else "it has not 16 hexadecimal digits, in capitals"
+        if not text.startswith("iqn.") or text != text.lower():
             return "it does not begin with 'iqn.', or has a capital"
         return strangers(text, ".-:") or ("it is longer than 223 characters" if len(text) > 223 else "")
 
@@ -83,12 +88,28 @@ def thing(volume: str) -> str:
     return f"volume {volume}"
 
 
+def patient(host: Host) -> Host:
+    """The same host, where a refusal that passes is waited out: targets start and stop at the same time."""
+    def run(argv: Sequence[str], *, timeout_s: float) -> Done:
+        for pause_s in PAUSES_S:
+            done = host.run(argv, timeout_s=timeout_s)
+            if not any(words in done.err for words in units.PASSING):
+                return done
+            time.sleep(pause_s)
+        return host.run(argv, timeout_s=timeout_s)
+    return Host(run)
+
+
 def start(host: Host, p: Params, permit: Permit) -> None:
-    """Raises OtherUnit, CommandFailed."""
+    """Raises OtherUnit, ConfigProblem, CommandFailed."""
     for one in SERVICES:
         service.start(host, service.Params(Fmri(one)), permit)
+    host = patient(host)
     if probe(host, p).condition is Condition.ONLINE:
         return
+    wrong = in_other_groups(host, p)
+    if wrong:
+        raise ConfigProblem(wrong[0].what, wrong[0].remedy)
     for volume in set(p.volumes) - set(units.served(host.run)):
         bring(host, volume)
     served = units.served(host.run)
@@ -110,6 +131,14 @@ def start(host: Host, p: Params, permit: Permit) -> None:
     for number, volume in enumerate(p.volumes):
         show(host, p, served[volume], number)
     change(host.run, STMFADM, "online-target", p.target)
+
+
+def in_other_groups(host: Host, p: Params) -> List[Problem]:
+    """A name is in one group only. To add it to a second one "already exists" too, and its views show nothing."""
+    return [Problem(f"{name} is in COMSTAR's group {group} on this host, and needs one of its own",
+                    f"stmfadm remove-{kind}-member -g {group} {name}")
+            for kind, names in (("tg", (p.target,)), ("hg", p.initiators)) if names
+            for name, group in units.groups(host.run, kind).items() if name in names and group != name]
 
 
 def bring(host: Host, volume: Volume) -> None:
@@ -144,6 +173,7 @@ def stop(host: Host, p: Params) -> None:
     """Withdraw the target, then its volumes, so that the pool can be exported. Raises CommandFailed."""
     if not runs(host):
         return
+    host = patient(host)
     if p.target in units.targets(host.run):
         change(host.run, STMFADM, "offline-target", p.target, fine=NONE)
         change(host.run, ITADM, "delete-target", "-f", p.target, fine=NONE)
@@ -156,7 +186,7 @@ def stop(host: Host, p: Params) -> None:
 def runs(host: Host) -> bool:
     """Does COMSTAR? Where it does not, nothing is served."""
     seen = smf.states(host.run, SERVICES[0]).get(SERVICES[0])
-    return seen is not None and seen.state == smf.ONLINE
+    return seen is not None and seen.state in service.RUNNING
 
 
 def probe(host: Host, p: Params) -> State:
@@ -185,7 +215,8 @@ def came_up(host: Host, p: Params) -> bool:
 
 
 def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
-    """Has this host COMSTAR, with its iSCSI part?"""
+    """Has this host COMSTAR, with its iSCSI part, and are the names free?"""
     there = smf.states(host.run, *SERVICES)
-    return [Problem(f"this host has no {one}", "pkg install storage-server, or network/iscsi/target")
-            for one in SERVICES if one not in there]
+    lacking = [Problem(f"this host has no {one}", "pkg install storage-server, or network/iscsi/target")
+               for one in SERVICES if one not in there]
+    return lacking or (in_other_groups(host, p) if runs(host) else [])

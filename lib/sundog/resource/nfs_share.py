@@ -25,6 +25,7 @@ EXAMPLE = "{type: nfs-share, path: /shop/files, options: 'rw=@10.0.0.0/24'}"
 STARTING, STOPPING = "is being shared", "is being unshared"
 
 SERVER = "svc:/network/nfs/server:default"
+INSTANCES = "svc:/system/sundog/resource/nfs-share:*"
 SHELL = "/sbin/sh"
 KNOWN, GRACE = "/var/nfs/v4_state", "/var/nfs/v4_oldstate"
 KEPT = ".nfs-clients"
@@ -60,15 +61,15 @@ class Params(NamedTuple):
 
 def start(host: Host, p: Params, permit: Permit) -> None:
     """Raises ConfigProblem, CommandFailed, ServiceFailed."""
-    is_here = os.path.isdir(p.path)                     # a pool that hangs must not hold the turn
+    sharing.check_folder(p.path)                        # a pool that hangs must not hold the turn
     with turn():
         # Also if it is shared: on Solaris 11.4 a share is kept in the pool, and after a crash the import publishes it.
-        if is_here and bring(host, p):
+        if bring(host, p):
             begin_anew(host)
         before = sharing.found("nfs", p.path)
-        if before is not None and p.options and differ(before.options, p.options):
-            shares.share(host.run, "nfs", p.path, options=p.options)
-        sharing.begin(host, "nfs", SERVER, p.path, options=p.options or "")
+        if before is None or p.options and differ(before.options, p.options):
+            shares.share(host.run, "nfs", p.path, options=p.options or "")
+        sharing.serve(host, SERVER)
 
 
 def differ(listed: str, wanted: str) -> bool:
@@ -115,11 +116,23 @@ def begin_anew(host: Host) -> None:
     if smf.states(host.run, SERVER).get(SERVER, smf.Seen(smf.DISABLED, "-")).state != smf.ONLINE:
         return
     before = [one for one in shares.shares() if one.kind == "nfs"]
+    ours = smf.each(host.run, "sundog/path", INSTANCES).values()
     service.stop(host, server)
-    service.start(host, server, Permit(0, False, ""))
+    # A server that answers without a share tells its clients that their files are gone.
+    share_again(host, [one for one in before if one.place in ours])
+    sharing.serve(host, SERVER)
+    # The host's own come last: the server brings back those that are stored, and share(8) would overwrite them.
+    share_again(host, before)
+
+
+def share_again(host: Host, before: List[shares.Share]) -> None:
+    """One that fails keeps neither the others nor the server away."""
     for one in before:
         if sharing.found("nfs", one.place) is None:
-            shares.share(host.run, "nfs", one.place, options=one.options)
+            try:
+                shares.share(host.run, "nfs", one.place, options=one.options)
+            except SundogError as error:
+                log(f"sundog: {one.place} is not shared again: {error}")
 
 
 def stop(host: Host, p: Params) -> None:

@@ -27,7 +27,7 @@ class ShareName(Field):
 
     @classmethod
     def objection(cls, text: str) -> str:
-        odd = next((c for c in text if c in '"/\\[]:|<>+;,?*=' or not c.isprintable()), "")
+        odd = next((c for c in text if c in '"/\\[]:|<>+;,?*=@' or not c.isprintable()), "")
         if not text.strip() or text.startswith("-"):
             return "it is empty, or begins with '-'"
         return f"it has {odd!r}" if odd else "it is longer than 80 characters" if len(text) > 80 else ""
@@ -37,15 +37,25 @@ class ShareName(Field):
         return self.lower()
 
 
+class SmbFolder(SharedFolder):
+    """It has one name: illumos lists a folder once, and unshare ends all its names."""
+    exclusive = "SMB folder"
+
+
 class Params(NamedTuple):
-    path: Annotated[SharedFolder, "the folder"]
+    path: Annotated[SmbFolder, "the folder"]
     name: Annotated[ShareName, "what clients call it"]
     options: Annotated[Optional[ShareOptions], "options of share_smb(8)", "none"] = None
 
 
 def start(host: Host, p: Params, permit: Permit) -> None:
     """Raises ConfigProblem, CommandFailed, ServiceFailed."""
-    sharing.begin(host, "smb", SERVER, p.path, p.name, p.options or "")
+    sharing.check_folder(p.path)
+    # The server comes first: without it share(8) does nothing, with status 0 (libshare_smb.c, smb_enable_resource).
+    sharing.serve(host, SERVER)
+    listed = sharing.found("smb", p.path, p.name)
+    if listed is None or not listed.name:
+        shares.share(host.run, "smb", p.path, p.name, p.options or "")
 
 
 def stop(host: Host, p: Params) -> None:

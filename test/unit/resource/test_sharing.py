@@ -28,6 +28,8 @@ class Server:
     def __init__(self, table: Path, online: Sequence[str] = ()) -> None:
         self.table, self.online = table, set(online)
         self.asked: List[str] = []
+        self.smb_listed = "{}"
+        self.paths = ""
 
     def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Any = None) -> Done:
         name, words = os.path.basename(argv[0]), list(argv[1:])
@@ -41,7 +43,12 @@ class Server:
         if name == "share":
             options = words[words.index("-o") + 1] if "-o" in words else "rw"
             place, *called = [word for word in words[2:] if word not in ("-o", options)]
-            rows.append("\t".join([place, called[0] if called else "-", words[1], options]))
+            if place == "/gone":
+                return Done(tuple(argv), 32, "", "Could not share: /gone: invalid path\n", False, 0.0)
+            if words[1] == "nfs" or SMB in self.online:
+                rows.append("\t".join([place, self.smb_listed.format(*called) if called else "-", words[1], options]))
+        elif name == "svcprop" and "sundog/path" in words:
+            out = self.paths
         elif name == "unshare":
             rows = [row for row in rows if words[2] not in row.split("\t")[:2] or row.split("\t")[2] != words[1]]
         elif name == "svcadm" and words[0] == "disable":
@@ -72,7 +79,7 @@ def test_a_folder_is_shared_once_and_its_server_begun(server: Server, tmp_path: 
     assert nfs_share.probe(Host(server), p).condition is Condition.OFFLINE
     nfs_share.start(Host(server), p, PERMIT)
     nfs_share.start(Host(server), p, PERMIT)
-    assert server.asked == [f"share -F nfs {tmp_path}/shop", f"svcadm enable -t {NFS}"]
+    assert server.asked == [f"share -F nfs {tmp_path}/shop", f"svcadm enable -rt {NFS}"]
     assert nfs_share.probe(Host(server), p).condition is Condition.ONLINE
     server.online.clear()
     assert nfs_share.probe(Host(server), p).condition is Condition.OFFLINE
@@ -105,7 +112,7 @@ def test_the_next_server_knows_the_clients_before_it_begins(server: Server, tmp_
     server.online.add(NFS)
     nfs_share.start(Host(server), p, PERMIT)
     assert (grace / "10.0.0.8-2").read_text() == "ann's locks"
-    assert server.asked == [f"svcadm disable -t {NFS}", f"svcadm enable -t {NFS}", "share -F nfs -o ro /other",
+    assert server.asked == [f"svcadm disable -t {NFS}", f"svcadm enable -rt {NFS}", "share -F nfs -o ro /other",
                             f"share -F nfs {tmp_path}/shop"]
     # A second share of the same clients does not begin it anew.
     clients = nfs_share.ClientsFolder(str(kept))
@@ -122,7 +129,7 @@ def test_clients_keep_their_locks_where_the_import_of_the_pool_has_shared_the_fo
     for _ in range(2):
         nfs_share.start(Host(server), nfs_share.Params(SharedFolder(f"{tmp_path}/shop")), PERMIT)
     assert (tmp_path / "var/v4_oldstate/10.0.0.7-1").exists()
-    assert server.asked == [f"svcadm disable -t {NFS}", f"svcadm enable -t {NFS}",
+    assert server.asked == [f"svcadm disable -t {NFS}", f"svcadm enable -rt {NFS}",
                             f"share -F nfs -o rw {tmp_path}/shop"]
 
 
@@ -165,18 +172,37 @@ def test_a_folder_with_other_files_is_not_taken_for_the_clients() -> None:
 
 
 def test_a_share_for_windows_has_a_name(server: Server, tmp_path: Path) -> None:
-    p = smb_share.Params(SharedFolder(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
+    p = smb_share.Params(smb_share.SmbFolder(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
     assert smb_share.preflight(Host(server), p) == []
     smb_share.start(Host(server), p, PERMIT)
     smb_share.start(Host(server), p, PERMIT)
     assert smb_share.probe(Host(server), p).condition is Condition.ONLINE
     smb_share.stop(Host(server), p)
     smb_share.stop(Host(server), p)
-    assert server.asked == [f"share -F smb {tmp_path}/shop Files", f"svcadm enable -t {SMB}",
+    assert server.asked == [f"svcadm enable -rt {SMB}", f"share -F smb {tmp_path}/shop Files",
                             f"unshare -F smb {tmp_path}/shop"]
 
 
-@pytest.mark.parametrize("name", ["", "a/b", "-x", "a:b", "x" * 81])
+@pytest.mark.parametrize("listed", ["-@smb", "-", "{}@smb"])
+def test_a_share_for_windows_is_found_as_illumos_lists_it(server: Server, tmp_path: Path, listed: str) -> None:
+    p = smb_share.Params(smb_share.SmbFolder(f"{tmp_path}/shop"), smb_share.ShareName("Files"))
+    server.smb_listed = listed
+    smb_share.start(Host(server), p, PERMIT)
+    assert smb_share.probe(Host(server), p).condition is Condition.ONLINE
+    smb_share.stop(Host(server), p)
+    assert shares.shares() == []
+
+
+def test_shares_of_other_groups_are_back_before_the_server(server: Server) -> None:
+    server.table.write_text("/gone\t-\tnfs\trw\n/own\t-\tnfs\trw\n/mail\t-\tnfs\tro\n")
+    server.paths = f"{nfs_share.INSTANCES[:-1]}mail.files/:properties/sundog/path astring /mail\n"
+    server.online.add(NFS)
+    nfs_share.begin_anew(Host(server))
+    assert server.asked[1:3] == ["share -F nfs -o ro /mail", f"svcadm enable -rt {NFS}"]
+    assert [one.place for one in shares.shares()] == ["/mail", "/own"]
+
+
+@pytest.mark.parametrize("name", ["", "a@b", "a/b", "-x", "a:b", "x" * 81])
 def test_a_name_that_windows_does_not_take_is_refused(name: str) -> None:
     with pytest.raises(BadValue):
         smb_share.ShareName.parse(name)
@@ -285,6 +311,44 @@ def test_a_unit_that_is_offline_is_not_served() -> None:
     assert str(iscsi_target.probe(Host(script), TARGET)) == "failed: tank/a is not served"
 
 
+def test_a_stop_waits_for_other_commands_and_for_a_slow_target(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(iscsi_target, "PAUSES_S", (0.0, 0.0))
+    busy = (1, "", "stmfadm: resource busy\n")
+    slow = (1, "", "stmfadm: Target state change request submitted. Waiting for completion timed out.\n")
+    script = Script(comstar(list_target=target("Online"), offline_target=[slow, busy, NOTHING],
+                            list_lu=[(0, "LU Name: A1\n", busy[2]), units("A1 tank/a")]))
+    script.answers["itadm"] = [(1, "", "Configuration changed during processing.\n"), NOTHING]
+    script.answers["svcs"] = (0, ONLINE[1].replace("online", "degraded"), "")
+    iscsi_target.stop(Host(script), TARGET)
+    assert changes(script)[-1] == "delete-lu A1"
+    script.answers["stmfadm delete-lu"] = busy
+    with pytest.raises(CommandFailed):
+        iscsi_target.stop(Host(script), TARGET)
+
+
+def test_a_unit_that_another_command_looks_at_is_not_taken_for_gone() -> None:
+    listed = (0, "LU Name: A1\n" + units("B2 tank/b")[1], "stmfadm: resource busy\n")
+    with pytest.raises(CommandFailed):
+        iscsi_target.probe(Host(Script(comstar(list_target=target("Online"), list_lu=listed))), TARGET)
+
+
+@pytest.mark.parametrize(("kind", "title", "name"), [("tg", "Target", IQN), ("hg", "Host", f"{IQN}-ann")])
+def test_a_name_that_is_in_another_group_is_refused(kind: str, title: str, name: str) -> None:
+    p = TARGET._replace(initiators=(iscsi_target.IscsiName(f"{IQN}-ann"),))
+    script = Script(comstar(**{f"list_{kind}": (0, f"{title} Group: esx\n\tMember: {name}\n", "")}))
+    assert f"remove-{kind}-member -g esx {name}" in str(iscsi_target.preflight(Host(script), p))
+    with pytest.raises(ConfigProblem, match="group esx"):
+        iscsi_target.start(Host(script), p, PERMIT)
+    script.answers[f"stmfadm list-{kind}"] = (0, f"{title} Group: {name}\n\tMember: {name}\n", "")
+    assert iscsi_target.preflight(Host(script), p) == []
+
+
+def test_a_name_that_comstar_would_spell_otherwise_is_refused() -> None:
+    assert iscsi_target.IscsiName.parse("eui.02004567A425678D")
+    with pytest.raises(BadValue, match="capitals"):
+        iscsi_target.IscsiName.parse("eui.02004567a425678d")
+
+
 # ---- what the configuration is told
 
 SITE = """
@@ -298,6 +362,7 @@ FILES = "files: {type: nfs-share, path: /shop}"
 
 
 @pytest.mark.parametrize(("resources", "said"), [
+    ("a: {type: smb-share, path: /u, name: a}, b: {type: smb-share, path: /u, name: b}", ["is web.a's already"]),
     (f"{FILES}, {IP.format('')}", ["web.ip may be up before files"]),
     (f"{FILES}, {IP.format(', needs: [files]')}", []),
     (f"{FILES}, app: {{type: exec, start: /opt/x, needs: [files]}}, {IP.format(', needs: [app]')}", []),

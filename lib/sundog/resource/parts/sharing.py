@@ -1,4 +1,5 @@
 """What the types that share have in common: the folder, the row in sharetab(5), the service that answers clients."""
+import contextlib
 import os
 from typing import List, Optional
 
@@ -9,6 +10,7 @@ from sundog.resource import service
 from sundog.resource.parts.mounting import refuse_link
 from sundog.solaris import smf
 from sundog.solaris.host import Host
+from sundog.solaris.run import CommandFailed
 from sundog.solaris.storage import shares
 
 
@@ -30,19 +32,26 @@ class ShareOptions(Field):
 
 
 def found(kind: str, place: str, name: str = "") -> Optional[shares.Share]:
-    return next((one for one in shares.shares() if (one.kind, one.place) == (kind, place) and name in ("", one.name)),
-                None)
+    """A row without a name may be of any."""
+    return next((one for one in shares.shares()
+                 if (one.kind, one.place) == (kind, place) and (not name or one.name in ("", name))), None)
 
 
-def begin(host: Host, kind: str, server: str, place: str, name: str = "", options: str = "") -> None:
-    """Share the folder, and have the server answer. Raises ConfigProblem, CommandFailed, ServiceFailed."""
+def check_folder(place: str) -> None:
+    """Raises ConfigProblem."""
     if not os.path.isdir(place):
         raise ConfigProblem(f"there is no folder {place} to be shared",
                             "have the resource need that of the file system it is on")
     refuse_link(place)
-    if found(kind, place, name) is None:
-        shares.share(host.run, kind, place, name, options)
-    service.start(host, service.Params(Fmri(server)), Permit(0, False, ""))
+
+
+def serve(host: Host, server: str) -> None:
+    """Have the server run, with what it requires: rpc/bind, idmap. Raises ConfigProblem, ServiceFailed."""
+    p = service.Params(Fmri(server))
+    if not service.settled(service.seen(host, p), *service.RUNNING):
+        with contextlib.suppress(CommandFailed):        # the server's state counts, not a complaint of a dependency
+            smf.act(host.run, "enable", ["-rt"], [server])
+        service.start(host, p, Permit(0, False, ""))
 
 
 def look(host: Host, kind: str, server: str, place: str, name: str = "") -> State:

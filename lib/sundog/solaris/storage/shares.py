@@ -9,7 +9,7 @@ SHARE_S = 60.0
 
 
 class Share(NamedTuple):
-    """A row of the table; `name`: what SMB clients call it."""
+    """A row of the table; `name`: what SMB clients call it, "" where the table does not tell."""
     place: str
     name: str
     kind: str
@@ -23,7 +23,13 @@ def shares() -> List[Share]:
             rows = [line.rstrip("\n").split("\t") for line in file]
     except OSError:
         return []
-    return [Share(row[0], row[1], row[2], row[3] if len(row) > 3 else "") for row in rows if len(row) > 2]
+    return [Share(row[0], _name(row[1]), row[2], row[3] if len(row) > 3 else "") for row in rows if len(row) > 2]
+
+
+def _name(column: str) -> str:
+    """illumos lists an SMB share as "-@smb": with its group, and without its name (libsharecore.c, sa_fillshare)."""
+    name = column.partition("@")[0]
+    return "" if name == "-" else name
 
 
 def share(run: Run, kind: str, place: str, name: str = "", options: str = "") -> None:

@@ -12,6 +12,9 @@ ITADM = "/usr/sbin/itadm"
 VOLUMES = ("/dev/zvol/rdsk/", "/dev/zvol/dsk/")
 LOOK_S = 30.0
 CHANGE_S = 60.0
+BUSY = "resource busy"
+#: Refusals that pass: another command is at work, or a target needs more than the 9 s that stmfadm waits.
+PASSING = (BUSY, "Configuration changed during processing", "Waiting for completion timed out")
 
 
 def of(run: Run, pool: str) -> List[str]:
@@ -28,6 +31,8 @@ def served(run: Run, online: bool = False) -> Dict[str, str]:
     done = run([STMFADM, "list-lu", "-v"], timeout_s=LOOK_S)
     if not done.ok:
         raise CommandFailed(done, "svcadm enable svc:/system/stmf:default")
+    if BUSY in done.err:                # its status is that of the last unit, and a busy one is listed without its file
+        raise CommandFailed(done._replace(rc=1))
     return _volumes(done, online)
 
 
@@ -57,6 +62,21 @@ def targets(run: Run) -> Dict[str, str]:
             target = value
         elif key == "Operational Status":
             found[target] = value
+    return found
+
+
+def groups(run: Run, kind: str) -> Dict[str, str]:
+    """Initiator (`kind` "hg") or target ("tg") -> the one group that it is in. Raises CommandFailed."""
+    done = run([STMFADM, f"list-{kind}", "-v"], timeout_s=LOOK_S)
+    if not done.ok:
+        raise CommandFailed(done)
+    found, group = {}, ""
+    for line in done.out.splitlines():
+        key, _, value = (part.strip() for part in line.partition(":"))
+        if key in ("Host Group", "Target Group"):
+            group = value
+        elif key == "Member":
+            found[value] = group
     return found
 
 
