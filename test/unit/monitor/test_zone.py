@@ -45,6 +45,12 @@ def test_a_server_in_a_zone_is_asked_there_and_nothing_stays_behind(act: Act, co
     assert found.condition is condition and said in found.detail, found
 
 
+def test_a_zone_with_the_bash_of_solaris_10_is_asked_too(zlogin: Path) -> None:
+    zlogin.write_text('#!/bin/bash\nwait() { [ "$1" != -n ] && builtin wait "$@"; }\nexport -f wait\nshift\n$*\n')
+    with server(answers(page(b"x" * 200_000 + b"Welcome"))) as port:
+        assert look(port, within_s=30.0, expect="Welcome").condition is GOOD
+
+
 def test_where_nobody_listens_in_the_zone_that_is_bad_and_a_zone_that_is_away_is_not() -> None:
     found = look(free_port())
     assert found.condition is BAD and "nobody listens at 127.0.0.1:" in found.detail

@@ -13,9 +13,10 @@ from sundog.solaris.run import spawn
 
 ZLOGIN, SHELL = "/usr/sbin/zlogin", "/bin/bash"
 OPEN = b"+"
-#: Whichever end hangs up first ends both ways.
-SCRIPT = ("exec 4<&0 3<>/dev/{kind}/{host}/{port} && echo + && {{ cat <&3 & a=$!; cat <&4 >&3 & b=$!; wait -n; "
-          "kill $a $b; }} 2>/dev/null; exit\n")
+#: Whichever end hangs up first ends both ways. The bash of a Solaris 10 zone has no `wait -n`.
+SCRIPT = ("exec 4<&0 3<>/dev/{kind}/{host}/{port} && echo + && {{ cat -u <&3 & a=$!; "
+          "(trap 'kill -9 $!; exit' TERM; cat -u <&4 >&3 & wait $!; kill -9 $a) & "
+          "wait $a; kill $!; }} 2>/dev/null; exit\n")
 ENDS_WITHIN_S = 1.0
 
 
