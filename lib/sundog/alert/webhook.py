@@ -53,6 +53,7 @@ def send(p: Params, message: Message) -> None:
 
 def _line(p: Params, url: Any) -> Any:
     from http.client import HTTPConnection, HTTPSConnection
+    # Without a port, http.client takes the end of an IPv6 address for one.
     if url.scheme == "http":
-        return HTTPConnection(url.hostname, url.port, timeout=ANSWER_S)
-    return HTTPSConnection(url.hostname, url.port, timeout=ANSWER_S, context=context(p.certificate))
+        return HTTPConnection(url.hostname, url.port or 80, timeout=ANSWER_S)
+    return HTTPSConnection(url.hostname, url.port or 443, timeout=ANSWER_S, context=context(p.certificate))

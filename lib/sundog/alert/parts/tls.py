@@ -4,6 +4,9 @@ from typing import Any
 from sundog.config.fields import AbsPath, Field
 from sundog.errors import ConfigProblem
 
+#: OpenSSL otherwise trusts only a self-signed certificate in a file. Python 3.9 has no name for this flag.
+_PARTIAL_CHAIN = 0x80000
+
 
 class Certificate(Field):
     """Of the server, or who issued it."""
@@ -23,7 +26,9 @@ def context(certificate: str) -> Any:
         unsure.check_hostname, unsure.verify_mode = False, ssl.CERT_NONE
         return unsure
     try:
-        return ssl.create_default_context(cafile=None if certificate == "trusted" else certificate)
+        checking = ssl.create_default_context(cafile=None if certificate == "trusted" else certificate)
     except OSError as error:            # ssl.SSLError is one
         raise ConfigProblem(f"certificate file {certificate}: {error.strerror or error}",
                             "it has to be there on every node, in PEM form") from None
+    checking.verify_flags |= _PARTIAL_CHAIN
+    return checking
