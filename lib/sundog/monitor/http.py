@@ -9,6 +9,8 @@ from sundog.monitor.parts.words import Certificate, Host, Pattern, Secret, Statu
 
 TITLE = "web page"
 EXAMPLE = "{type: http, url: 'https://10.0.0.100/shop', name: shop.example.com, expect: Welcome}"
+#: The request is at fault: plain HTTP at a port for TLS, no client certificate, another site's name.
+MISDIRECTED = (400, 421, 426)
 
 
 class Params(NamedTuple):
@@ -24,7 +26,10 @@ class Params(NamedTuple):
 def ask(p: Params, call: Call) -> str:
     page = get(call, p, p.url, p.name or "", reads=p.expect is not None)
     status, said = page.status, page.said
-    if status in REFUSALS and p.status is None:
+    expects_success = int(p.status or 200) < 400
+    if status in MISDIRECTED and expects_success:
+        raise NotTold(f"it answers {said}", "correct url (http or https) and name", tells=True)
+    if status in REFUSALS and expects_success:
         raise NotTold(f"it answers {said}", "correct user and password_file, or write which status is good", tells=True)
     if status != int(p.status or status) or p.status is None and status >= 400:
         raise NotServed(f"it answers {said}")

@@ -11,12 +11,13 @@ TITLE = "mailbox server (IMAP)"
 EXAMPLE = "{type: imap, host: 10.0.0.100, tls: direct, user: monitor, password_file: /etc/sundog/mail-password}"
 
 
-def ends(line: bytes) -> bool:
+def ends(line: bytes, is_first: bool) -> bool:
     """The greeting, an end that nobody has asked for, or the reply to what was said, which bears its mark."""
     return line.startswith((b"* OK", b"* PREAUTH", b"* BYE", b"a ")) or not line.startswith((b"* ", b"+"))
 
 
-IMAP = Speech("IMAP", (143, 993), greeting=(b"* OK", b"* PREAUTH"), no=(b"* BYE",), busy=(b"a NO [UNAVAILABLE]",),
+IMAP = Speech("IMAP", (143, 993), greeting=(b"* OK", b"* PREAUTH"), no=(b"* BYE",),
+              busy=(b"a NO [UNAVAILABLE]", b"* BYE [UNAVAILABLE]"), asides=(b"* OK",),
               starttls=("a STARTTLS", b"a OK"), bye="a LOGOUT", ends=ends)
 
 

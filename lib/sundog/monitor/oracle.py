@@ -7,7 +7,7 @@ from sundog.monitor.parts.sql.isolated import Isolated
 from sundog.monitor.parts.sql.levels import Cause, Replica, Rows, ask_database
 from sundog.monitor.parts.sql.words import ConnectionKey, Keeping, LagKey, LevelKey, ReplicasKey, TableKey
 from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import foreign
+from sundog.monitor.parts.verdicts import NotTold, foreign
 from sundog.monitor.parts.words import Host, Level, Port, Secret
 
 TITLE = "database (Oracle)"
@@ -96,9 +96,16 @@ class Driver:
     def connect(self, host: str, port: int, password: str) -> Any:
         mode = getattr(self._oracledb, f"AUTH_MODE_{(self._p.role or 'default').upper()}")
         # Urgent TCP data would not pass the relay. The monitor limits the time of a login itself.
-        connection = self._oracledb.connect(user=str(self._p.user), password=password, host=host, port=port, mode=mode,
-                                            service_name=str(self._p.service), disable_oob=True,
-                                            tcp_connect_timeout=86400)
+        try:
+            connection = self._oracledb.connect(user=str(self._p.user), password=password, host=host, port=port,
+                                                mode=mode, service_name=str(self._p.service), disable_oob=True,
+                                                tcp_connect_timeout=86400)
+        except self._oracledb.Error as error:
+            # A healthy server hangs up on a client that sqlnet.ora forbids; a lost instance gets an ORA number.
+            if "DPY-4011" in str(error) and "ORA-" not in str(error):
+                raise NotTold("it hangs up during the login (DPY-4011)", "let this host in without TLS and native "
+                              "network encryption (sqlnet.ora), or use type odbc", tells=True) from None
+            raise
         connection.autocommit = True
         return connection
 

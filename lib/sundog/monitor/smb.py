@@ -11,8 +11,8 @@ from sundog.monitor.parts.words import FileLevel, Host, Port, Secret
 TITLE = "file server (SMB)"
 EXAMPLE = "{type: smb, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/smb-password, share: files}"
 _MARK, _DIALECTS = b"\xfeSMB", {0x0202: "2.0.2", 0x0210: "2.1", 0x0300: "3.0", 0x0302: "3.0.2"}
-#: STATUS_NOT_SUPPORTED: no dialect in common, as with "server min protocol = SMB3_11" (MS-SMB2, 3.3.5.4).
-_OTHERS = 0xC00000BB
+#: No dialect in common: STATUS_NOT_SUPPORTED (MS-SMB2, 3.3.5.4); STATUS_INVALID_PARAMETER from illumos.
+_OTHERS = (0xC00000BB, 0xC000000D)
 #: The only dialect of SMB 2 that pysmb speaks.
 _OF_SESSION = 0x0202
 
@@ -33,12 +33,19 @@ def objection(p: Params, zone: str) -> str:
 
 
 def ask(p: Params, call: Call) -> str:
-    if p.user is not None:
-        if negotiate(p, call, [_OF_SESSION]):
-            return use_session(p, call, p.user)
-        call.warn("the monitor cannot log in, as the server does not allow SMB 2.0.2: allow it, or leave out user")
+    if p.user is not None and allows_session(p, call):
+        return use_session(p, call, p.user)
     dialect = negotiate(p, call, list(_DIALECTS))
+    if p.user is not None:
+        call.warn("the monitor cannot log in, as the server does not allow SMB 2.0.2: allow it, or leave out user")
     return f"it speaks SMB {dialect}" if dialect else "it speaks SMB, and only newer than 3.0.2"
+
+
+def allows_session(p: Params, call: Call) -> bool:
+    try:
+        return bool(negotiate(p, call, [_OF_SESSION]))
+    except NotServed:                   # some servers hang up on a dialect that they do not allow
+        return False
 
 
 def use_session(p: Params, call: Call, user: str) -> str:
@@ -77,7 +84,7 @@ def negotiate(p: Params, call: Call, dialects: Sequence[int]) -> str:
     if reply[:4] != _MARK or len(reply) < 70:
         raise foreign(reply, "SMB 2")
     status, dialect = int.from_bytes(reply[8:12], "little"), int.from_bytes(reply[68:70], "little")
-    if status == _OTHERS:
+    if status in _OTHERS:
         return ""
     if status:
         raise NotServed(f"it answers status 0x{status:08x}")

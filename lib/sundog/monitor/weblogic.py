@@ -9,7 +9,7 @@ from sundog.monitor.parts.words import Certificate, Secret, Url
 
 TITLE = "application server (WebLogic)"
 EXAMPLE = "{type: weblogic, user: monitor, password_file: /etc/sundog/app-password}"
-PATH = "/management/weblogic/latest/serverRuntime?links=none&fields=state,healthState"
+PATH = "/management/weblogic/latest/serverRuntime?links=none&fields=state,healthState,overallHealthState"
 REMEDY = "enable RESTful Management Services, and put the user in the group Monitors"
 
 
@@ -29,6 +29,8 @@ def ask(p: Params, call: Call) -> str:
     runtime = page.json()
     try:
         state, health = runtime["state"].upper(), runtime["healthState"]["state"].lower()
+        # Stuck threads and failed data sources show only in the overall health.
+        overall = (runtime.get("overallHealthState") or runtime["healthState"])["state"].lower()
     except (TypeError, KeyError, AttributeError):
         raise page.unexpected("WebLogic") from None
     if state.startswith("FAILED") or health == "failed":
@@ -38,4 +40,6 @@ def ask(p: Params, call: Call) -> str:
         raise NotTold(f"its state is {quoted(state)}", "resume it", tells=state in ("ADMIN", "STANDBY"))
     if health != "ok":
         call.warn(f"its health is {quoted(health)}")
+    elif overall != "ok":
+        call.warn(f"the health of a subsystem is {quoted(overall)}")
     return "it is running"

@@ -10,6 +10,8 @@ from sundog.monitor.parts.words import Certificate, Secret, Url
 TITLE = "application server (WildFly, JBoss EAP)"
 EXAMPLE = "{type: wildfly, user: monitor, password_file: /etc/sundog/app-password, application: shop.war}"
 REMEDY = "ask the management port of a standalone server, as a user from add-user.sh"
+#: A booting server fails every operation with this code; the second is of JBoss EAP 6.
+BOOTING = (b"WFLYCTL0379", b"JBAS013493")
 
 
 class Params(NamedTuple):
@@ -23,7 +25,7 @@ class Params(NamedTuple):
 def ask(p: Params, call: Call) -> str:
     page = status_page(call, p, "/management?operation=attribute&name=server-state", REMEDY, basic=False)
     state = page.json()
-    if page.status == 503 or state in ("starting", "stopping"):
+    if page.status == 503 or state in ("starting", "stopping") or any(code in page.body for code in BOOTING):
         raise NotTold("it is starting or stopping")
     if state in ("reload-required", "restart-required"):
         call.warn(f"its state is {state}")

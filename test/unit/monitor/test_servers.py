@@ -9,13 +9,14 @@ from sundog.config.load import examine
 from sundog.errors import SundogError
 from sundog.kinds import MONITORS, Condition
 from sundog.monitor import ask
-from sundog.monitor.odbc import Source
+from sundog.monitor.odbc import Driver, Source
 from sundog.monitor.parts.rpc import packed
+from sundog.monitor.parts.sql.levels import Cause
 from sundog.monitor.parts.sql.words import Table
 from sundog.monitor.parts.talk import Call
 from sundog.resource import parameters
 from sundog.words import made
-from unit.talkers import free_port, goes_on_for_ever, keeps_silent, page, server
+from unit.talkers import free_port, goes_on_for_ever, hangs_up, keeps_silent, page, server
 from unit.two_nodes import TWO
 
 GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
@@ -60,6 +61,16 @@ def test_oracle_without_a_listener_is_bad(look):
     assert look("oracle", free_port()).condition is BAD
 
 
+def test_oracle_that_hangs_up_on_a_client_it_forbids_is_a_warning(look):
+    with server(hangs_up) as port:
+        found = look("oracle", port, again=True)
+    assert found.condition is UNSURE and "sqlnet.ora" in found.warning, found
+
+
+def test_a_db2_client_without_a_catalogue_is_no_failure_of_the_server():
+    assert Driver.explain(Exception("58031", "[IBM][CLI Driver] SQL1031N"))[0] is Cause.SETUP
+
+
 def pages(*answers):
     """One for each request; what is not bytes is sent as JSON."""
     left = list(answers)
@@ -80,11 +91,14 @@ DOWN = page(b'{"status": "DOWN"}', "503 Service Unavailable")
     ("tomcat", [LISTED], {"application": "/old"}, BAD, "/old is stopped"),
     ("tomcat", [LISTED], {"application": "/shpo"}, UNSURE, "no application /shpo"),
     ("tomcat", [LISTED], {}, GOOD, "'/old' is stopped"),
+    ("wildfly", [page(b'{"failure-description": "WFLYCTL0379"}', "500 Error")], {}, UNSURE, "starting"),
     ("wildfly", ["starting"], {}, UNSURE, "starting"),
     ("wildfly", ["reload-required", "OK"], {"application": "shop.war"}, GOOD, "reload-required"),
     ("wildfly", ["running", "FAILED"], {"application": "shop.war"}, BAD, "shop.war is FAILED"),
     ("weblogic", [{"state": "RUNNING", "healthState": {"state": "overloaded"}}], {}, GOOD, "overloaded"),
     ("weblogic", [{"state": "RUNNING", "healthState": {"state": "failed"}}], {}, BAD, "failed"),
+    ("weblogic", [{"state": "RUNNING", "healthState": {"state": "ok"}, "overallHealthState": {"state": "failed"}}], {},
+     GOOD, "a subsystem is 'failed'"),
     ("weblogic", [{"state": "ADMIN", "healthState": {"state": "ok"}}], {}, UNSURE, "resume it"),
     ("websphere", [{"status": "UP"}], {}, GOOD, "UP"),
     ("websphere", [DOWN, {"status": "UP"}], {}, UNSURE, "not ready"),

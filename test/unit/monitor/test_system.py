@@ -43,6 +43,7 @@ AGREES = b"\0\0\0\x80\xfeSMB" + bytes(64) + b"\x02\x03" + bytes(58)
 @pytest.mark.parametrize(("reply", "condition", "said"), [
     (AGREES, GOOD, "it speaks SMB 3.0.2"),
     (AGREES[:12] + b"\xbb\0\0\xc0" + AGREES[16:], GOOD, "only newer than 3.0.2"),
+    (AGREES[:12] + b"\x0d\0\0\xc0" + AGREES[16:], GOOD, "only newer than 3.0.2"),
     (AGREES[:12] + b"\x05\2\0\xc0" + AGREES[16:], BAD, "it answers status 0xc0000205"),
     (AGREES.replace(b"\xfeSMB", b"\xffSMB"), UNSURE, "it does not speak SMB 2"),
     (b"SSH-2.0-x\r\n", UNSURE, "it does not speak SMB"), (AGREES[:50], BAD, "hangs up after half an answer")])
@@ -111,6 +112,26 @@ def test_services_that_smf_has_given_up_are_named_by_the_host_or_the_zone(monkey
     assert (found.condition, found.detail) == (BAD, "svc:/network/http:apache24 is not online")
     assert look("services", ignore="network/http,").condition is GOOD
     assert host.asked == ["/usr/sbin/zlogin web1 /usr/bin/svcs -x", "/usr/bin/svcs -x"]
+
+
+STARTING = "svc:/site/app:default (?)\n State: offline since Monday\nReason: Start method is running.\n\n"
+
+
+@pytest.mark.parametrize(("rc", "out", "condition", "said"), [
+    (0, STARTING, UNSURE, "app:default is starting"), (0, STARTING + ILL, BAD, "apache24 is not online"),
+    (0, ILL.replace("maintenance", "degraded"), GOOD, "apache24 is degraded"),
+    (3, ILL, BAD, "apache24 is not online"), (1, "", UNSURE, "does not tell")])
+def test_not_every_service_that_svcs_explains_has_failed(
+        rc: int, out: str, condition: Condition, said: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    Host(monkeypatch, rc, out)
+    found = look("services")
+    assert found.condition is condition and said in str(found), found
+
+
+def test_an_smb_server_that_hangs_up_on_the_dialect_of_the_login_still_serves() -> None:
+    with server(lambda line: line.sendall(b"" if line.recv(1000).endswith(b"\2\2") else AGREES)) as port:
+        found = look("smb", port=str(port), user="shop")
+    assert found.condition is GOOD and "cannot log in" in found.warning, found
 
 
 def test_a_command_runs_as_its_user_in_the_zone_as_it_stands(monkeypatch: pytest.MonkeyPatch) -> None:

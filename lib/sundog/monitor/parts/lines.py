@@ -17,12 +17,15 @@ class Speech(NamedTuple):
     busy: Beginnings                    # a no that passes by itself
     starttls: Tuple[str, bytes]         # what asks for TLS, and the good reply
     bye: str
-    ends: Callable[[bytes], bool] = lambda line: True       # is it the last line of a reply?
+    ends: Callable[[bytes, bool], bool] = lambda line, is_first: True       # is it the last line of a reply?
+    asides: Beginnings = ()             # lines that may greet, but answer no command
 
 
-def of_codes(line: bytes) -> bool:
-    """SMTP and FTP: 250-first, 250-second, 250 last."""
-    return not (line[:3].isdigit() and line[3:4] == b"-") and not line.startswith(b" ")
+def of_codes(line: bytes, is_first: bool) -> bool:
+    """SMTP and FTP: 250-first, 250-second, 250 last. FTP allows any text in between (RFC 959, 4.2)."""
+    if len(line) >= 3 and line[:3].isdigit() and line[3:4] in (b"", b" ", b"-"):
+        return line[3:4] != b"-"
+    return is_first
 
 
 def greeted(call: Call, speech: Speech, p: Any) -> Talk:
@@ -87,8 +90,8 @@ def _reply(talk: Talk, speech: Speech, say: str = "") -> bytes:
     """The last line of it."""
     if say:
         talk.say(say)
-    for _ in range(1000):
+    for number in range(1000):
         line = talk.line(speech.name)
-        if speech.ends(line):
+        if speech.ends(line, number == 0) and not (say and line.startswith(speech.asides)):
             return line
     raise NotTold(f"{talk.where} has sent a thousand lines, and goes on", tells=True)
