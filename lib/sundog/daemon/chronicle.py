@@ -105,6 +105,8 @@ def lines(before: Ledger, after: Ledger, leaving: Mapping[str, float] = {}) -> I
     yield from (line for line in told.lines(before, after) if line.code not in _PASSED_OVER)
     for name, entry in after.groups.items():
         was = before.groups.get(name, NEW)
+        if was is entry:
+            continue
         waited = was.why.startswith(fencing.WAITS)
         if _serving(entry) and (was.epoch != entry.epoch or was.state not in (ONLINE, STOPPING) or waited):
             yield Line("GROUP-ONLINE", "notice", f"group {name} is online on {entry.owner}: {entry.why}", name,

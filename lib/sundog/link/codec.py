@@ -16,7 +16,7 @@ from functools import lru_cache
 from typing import Any, Callable, Dict, Mapping, Optional, Sequence, Tuple
 
 from sundog.core.ledger import formats, frames
-from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.errors import SundogError
 
 Decode = Callable[[Any], Any]
@@ -32,6 +32,7 @@ ROOM = 1050
 #: A longer text is compressed harder: the ledger of 500 groups has to fit into a slot of a vote disk.
 _LONG = 32 << 10
 _REMEMBERED = 4                         # ledgers
+_ENTRIES = 2048                         # of groups, remembered: from one ledger to the next nearly all stay the same
 _PLAIN, _PACKED = b"j", b"z"
 _BODIES: Dict[str, type] = {kind.__name__: kind for kind in typing.get_args(frames.Body)}
 
@@ -132,6 +133,8 @@ def _form(kind: Any) -> Callable[[Any], Any]:
     defaults = formats.added(kind)
     if kind is Ledger:
         return _remembering(_grown(read, defaults))
+    if kind is GroupEntry:
+        return _once_for_each(id, _grown(read, defaults))
     return _grown(read, defaults) if defaults else lambda value: _listed(read(value))
 
 
@@ -147,6 +150,29 @@ def _remembering(form: Callable[[Any], Any]) -> Callable[[Any], Any]:
             recent = (found, *recent[:_REMEMBERED - 1])
         return found[1]
     return plain
+
+
+def _once_for_each(key_of: Callable[[Any], Any], convert: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    """Values with one key share one result. Each value is kept, so that no other gets its id."""
+    known: Dict[Any, Tuple[Any, Any]] = {}
+
+    def converted(value: Any) -> Any:
+        key = key_of(value)
+        found = known.get(key)
+        if found is None:
+            if len(known) >= _ENTRIES:
+                known.clear()
+            found = known[key] = (value, convert(value))
+        return found[1]
+    return converted
+
+
+def _spelled(plain: Any) -> str:
+    """Unlike ==, it tells 1 from 1.0 and true."""
+    try:
+        return repr(plain)
+    except RecursionError:
+        raise garbage("nested too deeply") from None
 
 
 def _grown(read: Callable[[Any], Tuple[Any, ...]], defaults: Mapping[str, Any]) -> Callable[[Any], Any]:
@@ -205,6 +231,8 @@ _DECODER = json.JSONDecoder(parse_constant=_no_constant)
 @lru_cache(maxsize=None)
 def decoder(kind: Any) -> Decode:
     """The function that turns plain JSON into a value of the annotation `kind`, or raises FrameError."""
+    if kind is GroupEntry:
+        return _once_for_each(_spelled, _dataclass(kind))
     if is_dataclass(kind):
         return _dataclass(kind)
     origin, args = typing.get_origin(kind), typing.get_args(kind)

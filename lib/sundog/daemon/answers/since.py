@@ -30,10 +30,13 @@ class Since:
     def follow(self, now: float, groups: Mapping[str, GroupEntry]) -> None:
         if groups is self._groups:
             return
-        self._groups = groups
+        before, self._groups = self._groups, groups
         clock = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
         rows: Dict[str, Row] = {}
         for name, entry in groups.items():
+            if entry is before.get(name):
+                rows[name] = self._rows[name]
+                continue
             new = Row(f"{entry.state} {entry.owner} {entry.epoch}", entry.why, now, clock, clock)
             was = self._rows.get(name, new)
             rows[name] = new if was.state != new.state else was if was.why == new.why \
