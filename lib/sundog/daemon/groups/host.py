@@ -1,6 +1,7 @@
 """What the daemon wants of this host, over the adapters of solaris/ and the modules of resource/. All calls block."""
 import contextlib
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
@@ -27,6 +28,7 @@ COORDINATOR = "svc:/system/sundog/coordinator:default"
 MONITOR = "svc:/system/sundog/monitor:default"
 _ENDED_WITHIN_S = 0.2
 _GO_ON_AFTER_S = 1.0                    # what is to end, and a signal has stopped: most ends at once
+_SHARED_S = 1.0
 _ASKED_AT_ONCE = 16
 _MADE_ANEW = ("disabled", "uninitialized")
 _OURS = ("svc:/system/sundog/resource/*", "svc:/system/sundog/group:*")
@@ -85,6 +87,7 @@ class ThisHost(Surroundings):
         self._looking, self._over = threading.Lock(), threading.Event()
         self._made: Mapping[str, Group] = {}            # what the instances were made from, where that is sure
         self._explaining = threading.Lock()
+        self._shared, self._shared_until = self.host, float("-inf")
 
     def hostid(self) -> str:
         return self.host.hostid()
@@ -116,7 +119,13 @@ class ThisHost(Surroundings):
 
     def _go_on(self, killed: Sequence[str]) -> None:
         with contextlib.suppress(SundogError):
-            go_on(self.host.run, killed)
+            go_on(self._sharing().run, killed)
+
+    def _sharing(self) -> Host:
+        """Groups that stop at the same time share one ctstat, which lists all contracts of the host."""
+        if time.monotonic() >= self._shared_until:
+            self._shared, self._shared_until = Host(once(self.host.run)), time.monotonic() + _SHARED_S
+        return self._shared
 
     def apply(self, cluster: Cluster) -> None:
         made, self._made = self._made, {}
@@ -167,7 +176,7 @@ class ThisHost(Surroundings):
         return obstacles.lost(self.host, group)
 
     def lingering(self, group: Group) -> Dict[str, str]:
-        return obstacles.lingering(self.host, group)
+        return obstacles.lingering(self._sharing(), group)
 
     def unfit(self, cluster: Cluster, node: str, active: Tuple[str, ...],
               known: Mapping[str, Mapping[str, str]] = {}) -> Dict[str, str]:

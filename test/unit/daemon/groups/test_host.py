@@ -192,3 +192,13 @@ def test_a_host_without_its_link_says_so_without_a_look_at_its_disks() -> None:
     assert not any(line.startswith("zpool") for line in script.asked)
     script.answers["ipadm show-if"] = (0, "net1:ok\n", "")
     assert host.cut_off(cluster, "n1", ()) == {}
+
+
+def test_groups_that_stop_at_the_same_time_share_one_ctstat(monkeypatch: pytest.MonkeyPatch) -> None:
+    for shared_s, times in ((3600, 1), (0, 3)):
+        monkeypatch.setattr(host_module, "_SHARED_S", shared_s)
+        host, cluster = host_with(Resource("server", "exec", (), exec_type.Params(start="true")))
+        host.host, script = scripted.host(ctstat=(0, "", ""))
+        for _ in range(3):
+            host.lingering(cluster.groups["web"])
+        assert len(script.asked) == times
