@@ -1,6 +1,7 @@
 """The svccfg batch that makes a configuration's instances."""
 import shlex
 import subprocess
+from dataclasses import replace
 from typing import List
 
 from hypothesis import given
@@ -118,3 +119,25 @@ def test_what_is_written_for_an_instance_makes_the_same_parameters_again() -> No
     again = made(module("exec").Params, pairs(words))
     assert again == app.params
     assert again.timeout.seconds == 30
+
+
+def test_only_properties_that_differ_are_written() -> None:
+    there, before = {DATA, ZONE, APP, GROUP}, cluster().groups
+    assert batch(cluster(start="/bin/new"), there, before).splitlines() == [
+        f"select {APP}", 'setprop sundog/start = astring: "/bin/new"', "refresh"]
+    assert section(batch(cluster(), there - {APP}, before), APP) == section(batch(cluster(), set()), APP)
+
+
+def test_the_administrator_of_all_zones_is_named_for_svcadm() -> None:
+    assert '"solaris.zone.manage/web1" "solaris.zone.manage"' in "".join(section(batch(cluster(), set()), ZONE))
+
+
+def test_the_right_to_one_group_stops_and_moves_no_other_by_svcadm() -> None:
+    before = cluster()
+    web = before.groups["web"]
+    for rules in (replace(web.rules, before=("db",)), replace(web.rules, together=("db",))):
+        tied = replace(before, groups={"web": replace(web, rules=rules)})
+        assert batch(tied, {DATA, ZONE, APP, GROUP}, before.groups).splitlines() == [
+            f"select {GROUP}",
+            'setprop general/action_authorization = astring: ("solaris.smf.manage.sundog" "solaris.sundog.configure")',
+            "refresh"]

@@ -10,7 +10,7 @@ from typing import Any, Callable, Coroutine, Dict, Iterable, List, Mapping, Opti
 
 from sundog.config.model import Cluster, Group
 from sundog.core.ledger.effects import Activate, Deactivate, Restart
-from sundog.core.ledger.events import Activated, Deactivated, Event, OperatorDisabled, Restarted
+from sundog.core.ledger.events import Activated, Deactivated, Event, OperatorDisabled, OperatorEnabled, Restarted
 from sundog.daemon.groups import steps
 from sundog.daemon.groups.attend import Attendant, Obstacles, Questions
 from sundog.daemon.groups.findings import Added, Disable, Enable, Finding, Seen, Sweep
@@ -351,16 +351,22 @@ class Execution:
             elif isinstance(finding, OperatorDisabled):
                 self._wonder_until = 0.0
                 self._tasks.begin(self._pass_on(track, finding))
+            elif isinstance(finding, OperatorEnabled):
+                self._asked(finding, "online", finding.group)
             else:
                 self.happen(finding)
         if findings and self._further is not None and not self._further.done():
             self._further.set_result(None)
 
+    def _asked(self, wish: Event, request: str, group: str) -> None:
+        self.tell("ASKED", "notice", f"a user of svcadm asks: {request} {group}", group=group)
+        self.happen(wish)
+
     async def _pass_on(self, track: Track, finding: OperatorDisabled) -> None:
         """An operator who disables it means the whole cluster; a host that goes down disables all it has."""
         try:
             if not await self.loop.run_in_executor(self.pool, self.smf.coordinator_disabled):
-                self.happen(finding)
+                self._asked(finding, "offline", finding.group)
                 return
             self.goes_down.set()
         except SundogError as error:

@@ -3,11 +3,12 @@
 Every parameter of a type is written on each instance, empty where it is absent, and the needs of an instance are one
 dependency group: so a change is only ever setprop, and nothing has to be known of what was there but its name.
 """
-from typing import AbstractSet, Any, List, Mapping, Sequence
+from typing import AbstractSet, Any, Dict, List, Mapping, Sequence
 
 from sundog.config.fields import FileName, ZoneName
 from sundog.config.model import Cluster, Group, Resource
-from sundog.control.rights import group_authorisations
+from sundog.control.operations import CONFIGURE, MANAGE
+from sundog.control.rights import AUTHORISATIONS, group_authorisations
 from sundog.kinds import CARRIED
 from sundog.resource import hook, module, trait
 from sundog.solaris import smf
@@ -23,25 +24,32 @@ def batch(cluster: Cluster, existing: AbstractSet[str], made: Mapping[str, Group
     """What makes the instances those of `cluster`; `existing` are the FMRIs that there are of ours now.
 
     Instances of groups that are gone are deleted last, and only if they do not run: svccfg refuses otherwise.
-    `made`: the groups that the existing instances were made from; those that stay the same are left out.
+    `made`: the groups that the existing instances were made from; properties that stay the same are left out.
     """
     lines: List[str] = []
     wanted: List[str] = []
     for group in cluster.groups.values():
-        everything = [resource.instance(group.name) for resource in group.resources]
-        wanted += [*everything, group.instance]
-        same = group.name in made and made[group.name].resources == group.resources
-        if same and existing >= {*everything, group.instance}:
-            continue
-        allowed = authorisation(group)
-        for resource in group.resources:
-            fmri = resource.instance(group.name)
-            lines += instance(fmri, fmri in existing, properties(group, resource), needed(group, resource))
-            lines += own_groups(resource, fmri in existing)
-            lines += [allowed, "refresh"]
-        lines += instance(group.instance, group.instance in existing, {"group": group.name, "resource": ""}, everything)
-        lines += [allowed, "refresh"]
+        before = settings(made[group.name], existing) if group.name in made else {}
+        for fmri, (select, *changes) in settings(group, existing).items():
+            wanted.append(fmri)
+            if fmri in existing and fmri in before:
+                changes = [line for line in changes if line not in before[fmri]]
+            lines += [select, *changes, "refresh"] if changes else []
     return "".join(line + "\n" for line in lines) + deletion(existing - set(wanted))
+
+
+def settings(group: Group, existing: AbstractSet[str]) -> Dict[str, List[str]]:
+    """For each instance of the group, the subcommands that select it and set all its properties."""
+    found, allowed = {}, authorisation(group_authorisations(group.name, zones_of(group)))
+    for resource in group.resources:
+        fmri = resource.instance(group.name)
+        found[fmri] = [*instance(fmri, fmri in existing, properties(group, resource), needed(group, resource)),
+                       *own_groups(resource, fmri in existing), allowed]
+    if group.rules.before or group.rules.together:
+        # Its stop or move takes other groups along, and SMF cannot ask for the rights to several.
+        allowed = authorisation([AUTHORISATIONS[MANAGE], AUTHORISATIONS[CONFIGURE]])
+    own = instance(group.instance, group.instance in existing, {"group": group.name, "resource": ""}, list(found))
+    return {**found, group.instance: [*own, allowed]}
 
 
 def zones_of(group: Group) -> List[str]:
@@ -50,9 +58,10 @@ def zones_of(group: Group) -> List[str]:
             if isinstance(value, ZoneName) and value.exclusive]
 
 
-def authorisation(group: Group) -> str:
-    """The line by which svcadm asks for the same rights as the coordinator."""
-    names = group_authorisations(group.name, zones_of(group))
+def authorisation(names: Sequence[str]) -> str:
+    """The line by which svcadm asks for any of these."""
+    # svc.configd compares whole names: unlike chkauthattr, it does not take one without /OBJECT for all objects.
+    names = list(dict.fromkeys([*names, *(name.partition("/")[0] for name in names)]))
     return f"setprop general/action_authorization = astring: ({' '.join(map(quoted, names))})"
 
 

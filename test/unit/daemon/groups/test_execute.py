@@ -9,7 +9,7 @@ import pytest
 
 from sundog.config.model import Cluster, Group, NodeSpec, Resource
 from sundog.core.ledger.effects import Activate, Deactivate, Permit
-from sundog.core.ledger.events import Activated, Deactivated, OperatorDisabled
+from sundog.core.ledger.events import Activated, Deactivated, OperatorDisabled, OperatorEnabled
 from sundog.daemon.groups import execute, stopping
 from sundog.daemon.groups.execute import Execution, Smf
 from sundog.daemon.groups.track import Seen
@@ -206,6 +206,24 @@ def test_a_group_that_an_operator_disables_is_not_left_to_the_regular_look(monke
         stage.smf.set("disabled", GROUP)
         stage.execution.outcome(GROUP, "web", "stop", True, "")
         assert await stage.next() == OperatorDisabled("web")
+    play(scene)
+
+
+def test_what_is_asked_by_svcadm_is_in_the_journal(monkeypatch):
+    monkeypatch.setattr(execute, "LOOK_EACH_S", 0.001)
+
+    async def scene(stage: Stage) -> None:
+        await stage.up()
+        told = []
+        stage.execution.tell = lambda code, severity, text, group: told.append((code, text))
+        stage.smf.set("disabled", GROUP)
+        assert await stage.next() == OperatorDisabled("web")
+        stage.execution.deactivate(Deactivate("web", 4, "asked"))
+        await stage.next()
+        stage.smf.set("offline", GROUP)
+        assert await stage.next() == OperatorEnabled("web")
+        assert [text for code, text in told if code == "ASKED"] == [
+            "a user of svcadm asks: offline web", "a user of svcadm asks: online web"]
     play(scene)
 
 
