@@ -7,6 +7,7 @@ from typing import Any, Dict, Iterator, List, Mapping, Optional, Sequence, Tuple
 
 import click
 
+from sundog.cli.parts import names
 from sundog.cli.parts.maintenance import lasting
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.stretch import FACTOR, stretched, timeouts_of
@@ -17,6 +18,10 @@ from sundog.core.ledger.whys import illness
 Status = Mapping[str, Any]
 
 _NOTHING_TO_DO = 4                      # exit status of pkg(1)
+#: By exit status of pkg(1), and of ssh(1).
+_REMEDIES = {5: "pkg needs a new boot environment: drain the host, update it by hand, and reboot it",
+             7: "another pkg runs there: wait for it",
+             255: "ssh has failed; where root may not log in, name a user in --via and begin --run with pfexec"}
 _LOOK_S = 0.1
 _INSTALL_S = 1800                       # a host's share of the stretch, which must end even if this command is killed
 _STDERR = 2
@@ -32,8 +37,8 @@ def _words(context: click.Context, option: click.Parameter, value: str) -> List[
 
 
 @click.command(epilog=EXITS)
-@click.argument("nodes", metavar="[NODE]...", nargs=-1)
-@click.option("--run", "line", default="pkg update sundog", show_default=True, metavar="COMMAND",
+@click.argument("nodes", metavar="[NODE]...", nargs=-1, shell_complete=names.nodes)
+@click.option("--run", "line", default="pkg update --deny-new-be sundog", show_default=True, metavar="COMMAND",
               help="What upgrades one host and restarts its coordinator. Status 4 means that it is up to date.")
 @click.option("--via", default="", metavar="COMMAND", callback=_words,
               help="How every host is reached; it gets --run as its last word.  [default: ssh {node}, and sh here]")
@@ -76,6 +81,8 @@ def command(session: Session, nodes: Tuple[str, ...], line: str, via: List[str],
             except KeyboardInterrupt:
                 raise Failed(f"interrupted at {node}", go_on) from None
     count = sum(one["upgraded"] for one in done)
+    if not count:
+        _tell(session, "pkg knows no newer package; one in a file needs --run 'pkg install -g FILE sundog'")
     session.say(f"{count} of {len(done)} hosts upgraded; all is well", {"ok": True, "hosts": done})
 
 
@@ -151,7 +158,8 @@ def _upgrade(session: Session, node: str, call: Sequence[str], within_s: float, 
     except OSError as error:
         raise Failed(f"{node}: {call[0]}: {error.strerror}", f"name another way with --via; {go_on}") from None
     if exit_status not in (0, _NOTHING_TO_DO):
-        raise Failed(f"{node}: {shlex.join(call)} ended with status {exit_status}", f"see its output above; {go_on}")
+        raise Failed(f"{node}: {shlex.join(call)} ended with status {exit_status}",
+                     f"{_REMEDIES.get(exit_status, 'see its output above')}; {go_on}")
     upgraded = exit_status == 0
     after = _until_well(session, node, before, within_s, go_on) if upgraded else before
     took_s = time.monotonic() - began

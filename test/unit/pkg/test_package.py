@@ -118,3 +118,9 @@ def test_the_manual_pages_are_delivered(build: Dict[str, Any], tmp_path: Path) -
     assert paths == ["usr/share/man/man8/sundog.8", "usr/share/man/man8/sundogd.8",
                      "usr/share/man/man5/sundog-cluster.yaml.5"]
     assert (tmp_path / "man/man8/sundog.8").read_text().startswith(".TH SUNDOG 8 ")
+
+
+def test_an_installed_sundog_tells_the_version_of_its_package(build: Dict[str, Any], tmp_path: Path) -> None:
+    actions = build["stamped"](list(build["pkgfmt"].parse((TOP / "pkg/sundog.p5m").read_text())), tmp_path, "0.1.0-0.7")
+    source, = (one.payload for one in actions if one.values("path") == ["usr/lib/sundog/lib/sundog/version.py"])
+    assert runpy.run_path(str(tmp_path / source))["VERSION"] == "0.1.0-0.7"
