@@ -1,4 +1,5 @@
 """Takes secrets out of what is sent to others: by what stands before them, and those that this host's files have."""
+import json
 import os
 import re
 import stat
@@ -9,7 +10,8 @@ REMOVED = "(removed)"
 LEAST = 4
 LARGEST = 4096
 
-_NAMED = r"(?:pass(?:word|wd|phrase)?|pwd|secret|token|api[-_]?key|community|credential)s?"
+_SECOND_KEY = re.compile(r"^[A-Za-z0-9+/]{43}=$")       # while the cluster's key changes
+_NAMED = r"(?:pass(?:word|wd|phrase)?|pwd|secret|token|(?:api|secret)[-_]?key|community|credential|_kg)s?"
 #: svc.startd writes each method into its log as the shell gets it, with a backslash before blanks and quotes.
 _BLANK = r"(?:\\?[ \t])"
 #: A variable, the output of a command, or a path is none.
@@ -22,6 +24,9 @@ _PATTERNS: Tuple[Tuple[Pattern[str], Union[str, Callable[[Match[str]], str]]], .
                 r"[^\s'\"\\]+", re.IGNORECASE), rf"\1{REMOVED}"),
     (re.compile(rf"({_NAMED}\\?['\"]?{_BLANK}*[=:]{_BLANK}*){_VALUE}", re.IGNORECASE), rf"\1{REMOVED}"),
     (re.compile(rf"((?:^|\s)--?[\w-]*{_NAMED}{_BLANK}+)(?!-){_VALUE}", re.IGNORECASE | re.MULTILINE), rf"\1{REMOVED}"),
+    # sqlplus NAME/PASSWORD, mysql -pPASSWORD, ipmitool -P PASSWORD
+    *((re.compile(rf"(\b{program}\b[^\n;|&]{{0,200}}?[ \t]{before}){_VALUE}"), rf"\1{REMOVED}") for program, before in (
+        ("(?:sqlplus|rman|dgmgrl)", r"\\?['\"]?\w+/"), (r"(?:mysql|mariadb)\w*", "-p"), ("ipmitool", f"-P{_BLANK}*"))),
     # curl -u NAME:PASSWORD
     (re.compile(rf"((?:^|\s)(?:-u|--user|--proxy-user)(?:=|{_BLANK}+)\\?['\"]?[^\s:'\"\\/$]+:)(?![$`/])"
                 r"(?:\\\S|[^\s'\"\\])+", re.MULTILINE), rf"\1{REMOVED}"))
@@ -37,21 +42,32 @@ def without(text: str, secrets: Sequence[str] = ()) -> str:
 
 
 def secrets_in(paths: Iterable[str]) -> List[str]:
-    """What private files with a single line have in it: keys and passwords."""
+    """What private files have in their first line, where keys and passwords are read from."""
     found = []
     for path in paths:
         try:
             about = os.stat(path)
             if not stat.S_ISREG(about.st_mode) or about.st_mode & 0o077 or about.st_size > LARGEST:
                 continue
-            with open(path, encoding="utf-8", errors="replace") as file:
-                lines = [line.strip() for line in file if line.strip()]
+            with open(path, encoding="utf-8-sig", errors="replace") as file:
+                first, second = file.readline().strip(), file.readline().strip()
         except OSError:
             continue
-        found += lines if len(lines) == 1 and len(lines[0]) >= LEAST else []
+        # A PEM key is found by its first line, which has to stay until then.
+        if len(first) >= LEAST and not first.startswith(("-----BEGIN", "#!")) and ".yaml" not in os.path.basename(path):
+            found += [first, json.dumps(first)[1:-1], *_SECOND_KEY.findall(second)]
     return found
 
 
 def named_files(source: str) -> List[str]:
     """Paths that a configuration names: files with passwords are among them."""
     return re.findall(r"[:\[,]\s*['\"]?(/[^\s'\",}\]]+)", source)
+
+
+def secrets_of_alerts(source: str) -> List[str]:
+    """What follows the server in the URLs of a configuration's alerts: to a chat server that is the password.
+
+    The text is searched, as it may not parse.
+    """
+    alerts = "".join(re.findall(r"""^['"]?alerts['"]? *:.*?(?=^\w|\Z)""", source, re.MULTILINE | re.DOTALL))
+    return re.findall(rf"https?://[^\s/?]+([/?][^\s'\",}}]{{{2 * LEAST},}})", alerts)
