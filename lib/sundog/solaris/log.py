@@ -4,6 +4,8 @@ import os
 
 def harmless(text: str) -> str:
     """`text`, which may quote anything, without what a terminal would obey."""
+    if text.replace("\n", "").isprintable():
+        return text
     return "".join(c if c.isprintable() or c in "\n\t" else " " for c in text)
 
 

@@ -3,6 +3,7 @@ import re
 import shutil
 import sys
 import textwrap
+from functools import lru_cache
 from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.cli.parts.colour import coloured
@@ -42,7 +43,8 @@ def page() -> Page:
 
 def table(head: Row, rows: Sequence[Row], on: Optional[Page] = None, cut: bool = False) -> str:
     """The rows under their heads, the columns aligned. `cut`: the last column is cut, rather than wrapped."""
-    rows = [[_widened(printable(local(cell) if name in _WORDY else cell)) for name, cell in zip(head, row)]
+    worded = lru_cache(maxsize=None)(local)             # hundreds of rows say the same
+    rows = [[_widened(printable(worded(cell) if name in _WORDY else cell)) for name, cell in zip(head, row)]
             for row in rows]
     head, width = [_widened(local(name)) for name in head], (on or page()).width
     return (drawn(head, rows, width, cut) if width else plain(head, rows)).replace(_HALF, "")
@@ -66,7 +68,7 @@ def widths_of(head: Row, rows: Sequence[Row]) -> List[int]:
 
 def printable(text: str) -> str:
     """`text` in one line and without control sequences: a reason may quote what any command printed."""
-    return "".join(c if c.isprintable() else " " for c in text)
+    return text if text.isprintable() else "".join(c if c.isprintable() else " " for c in text)
 
 
 def drawn(head: Row, rows: Sequence[Row], width: int, cut: bool = False) -> str:
