@@ -90,7 +90,7 @@ def list_devices(session: Session) -> None:
 
 
 @command.command(epilog=EXITS)
-@click.argument("node", required=False, default="")
+@click.argument("node", required=False, default="", shell_complete=names.nodes)
 @json_option
 @pass_session
 def test(session: Session, node: str) -> int:

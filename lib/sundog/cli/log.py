@@ -32,7 +32,7 @@ def time_option(context: click.Context, option: click.Parameter, value: str) -> 
 @click.option("--severity", type=click.Choice(SEVERITIES, case_sensitive=False), help="Only that, and what is worse.")
 @click.option("--since", default="", metavar="TIME", callback=time_option, help=f"From then on: {entries.TIMES}.")
 @click.option("--until", default="", metavar="TIME", callback=time_option, help="Up to then.")
-@click.option("--file", "files", multiple=True, metavar="FILE",
+@click.option("--file", "files", multiple=True, metavar="FILE", shell_complete=names.files,
               help="Read this journal. Those of several hosts are merged by time.")
 @click.option("--host", "hosts", multiple=True, metavar="NODE", shell_complete=names.nodes,
               help="Only what it has written.")

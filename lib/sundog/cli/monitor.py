@@ -5,7 +5,7 @@ from typing import Any, Dict, List, Optional
 
 import click
 
-from sundog.cli.parts import freezing, show
+from sundog.cli.parts import freezing, names, show
 from sundog.cli.parts.durations import seconds
 from sundog.cli.parts.maintenance import lasting
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
@@ -34,7 +34,7 @@ def command() -> None:
 
 
 @command.command("list", epilog=EXITS)
-@click.argument("group", default="")
+@click.argument("group", default="", shell_complete=names.groups)
 @json_option
 @pass_session
 def list_monitors(session: Session, group: str) -> None:
@@ -59,10 +59,11 @@ def list_monitors(session: Session, group: str) -> None:
 
 
 @command.command(epilog=EXITS)
-@click.argument("monitor")
+@click.argument("monitor", shell_complete=names.monitors)
 @click.option("--file", "-f", type=click.Path(),
               help=f"The configuration that has it, applied or not.  [default: {IN_FORCE}]")
-@click.option("--node", metavar="NODE", help="Ask from this host, by the configuration in force.")
+@click.option("--node", metavar="NODE", shell_complete=names.nodes,
+              help="Ask from this host, by the configuration in force.")
 @json_option
 @pass_session
 def test(session: Session, monitor: str, file: Optional[str], node: Optional[str]) -> int:
@@ -100,7 +101,7 @@ def _tested(file: str, wanted: str) -> Plain:
 
 
 @command.command(epilog=EXITS)
-@click.argument("monitor")
+@click.argument("monitor", shell_complete=names.monitors)
 @click.option("--since", "since_s", default="6h", show_default=True, metavar="DURATION", callback=lasting,
               help="How far back.")
 @click.option("--points", default=24, show_default=True, type=click.IntRange(1, 2000), help="In how many steps.")
@@ -128,7 +129,7 @@ def _limit(context: click.Context, option: click.Parameter, value: Optional[str]
 
 
 @command.command(epilog=EXITS)
-@click.argument("monitor")
+@click.argument("monitor", shell_complete=names.monitors)
 @click.option("--within", "within_s", metavar="DURATION", callback=_limit, help="Another time limit for one answer.")
 @click.option("--tries", type=click.IntRange(1, 20), help="Another number of bad answers in a row.")
 @click.option("--since", "since_s", default="28d", show_default=True, metavar="DURATION", callback=lasting,
@@ -164,7 +165,7 @@ def _replayed(title: str, setting: Plain) -> List[str]:
 
 
 @command.command(epilog=EXITS)
-@click.argument("monitor")
+@click.argument("monitor", shell_complete=names.monitors)
 @freezing.options
 def freeze(session: Session, monitor: str, reason: str, for_s: int) -> None:
     """Let MONITOR go on asking, but restart and move nothing, for a while.
@@ -179,7 +180,7 @@ def freeze(session: Session, monitor: str, reason: str, for_s: int) -> None:
 
 
 @command.command(epilog=EXITS)
-@click.argument("monitor")
+@click.argument("monitor", shell_complete=names.monitors)
 @json_option
 @pass_session
 def thaw(session: Session, monitor: str) -> None:

@@ -1,7 +1,7 @@
 """`sundog resource`: maintenance of one resource while the rest of its group stays protected."""
 import click
 
-from sundog.cli.parts import freezing
+from sundog.cli.parts import freezing, names
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 
 
@@ -17,7 +17,7 @@ def command() -> None:
 
 
 @command.command(epilog=EXITS)
-@click.argument("resource")
+@click.argument("resource", shell_complete=names.resources)
 @freezing.options
 def suspend(session: Session, resource: str, reason: str, for_s: int) -> None:
     """Do nothing about a failure of RESOURCE for a while.
@@ -33,7 +33,7 @@ def suspend(session: Session, resource: str, reason: str, for_s: int) -> None:
 
 
 @command.command(epilog=EXITS)
-@click.argument("resource")
+@click.argument("resource", shell_complete=names.resources)
 @json_option
 @pass_session
 def resume(session: Session, resource: str) -> None:

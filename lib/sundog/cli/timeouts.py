@@ -1,6 +1,7 @@
 """`sundog timeouts`: longer time-outs for a while."""
 import click
 
+from sundog.cli.parts import names
 from sundog.cli.parts.maintenance import lasting
 from sundog.cli.parts.overview import maintenance
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
@@ -20,7 +21,7 @@ def command() -> None:
 
 @command.command(epilog=EXITS)
 @click.argument("factor", type=FACTOR)
-@click.argument("group", default="")
+@click.argument("group", default="", shell_complete=names.groups)
 @click.option("--for", "for_s", required=True, metavar="DURATION", callback=lasting,
               help="When it ends by itself: 30m, 4h.")
 @click.option("--reason", default="", metavar="TEXT", help="Why; shown in every status until it is over.")
@@ -44,7 +45,7 @@ def stretch(session: Session, factor: float, group: str, for_s: int, reason: str
 
 
 @command.command(epilog=EXITS)
-@click.argument("group", default="")
+@click.argument("group", default="", shell_complete=names.groups)
 @json_option
 @pass_session
 def reset(session: Session, group: str) -> None:

@@ -1,5 +1,5 @@
-"""Names of groups and nodes for the shell's completion, as the coordinator of this host knows them."""
-from typing import List
+"""Names for the shell's completion, as the coordinator of this host knows them."""
+from typing import Any, Iterable, List, Mapping
 
 import click
 
@@ -11,17 +11,36 @@ WITHIN_S = 1.0
 
 
 def groups(context: click.Context, parameter: click.Parameter, begun: str) -> List[str]:
-    return _beginning("groups", context, begun)
+    return _beginning(_status(context).get("groups", ()), begun)
 
 
 def nodes(context: click.Context, parameter: click.Parameter, begun: str) -> List[str]:
-    return _beginning("nodes", context, begun)
+    return _beginning(_status(context).get("nodes", ()), begun)
 
 
-def _beginning(kind: str, context: click.Context, begun: str) -> List[str]:
-    path = str(context.find_root().params.get("control") or CONTROL)
+def resources(context: click.Context, parameter: click.Parameter, begun: str) -> List[str]:
+    return _beginning(_of_groups(_status(context), "resources"), begun)
+
+
+def monitors(context: click.Context, parameter: click.Parameter, begun: str) -> List[str]:
+    status = _status(context)
+    return _beginning([*_of_groups(status, "monitors"), *status.get("monitors", ())], begun)
+
+
+def files(context: click.Context, parameter: click.Parameter, begun: str) -> List[Any]:
+    return click.Path().shell_complete(context, parameter, begun)
+
+
+def _of_groups(status: Mapping[str, Any], kind: str) -> List[str]:
+    return [f"{name}.{one}" for name, group in status.get("groups", {}).items() for one in group.get(kind, ())]
+
+
+def _status(context: click.Context) -> Mapping[str, Any]:
     try:
-        known = Control(path, WITHIN_S).status()[kind]
+        return Control(str(context.find_root().params.get("control") or CONTROL), WITHIN_S).status()
     except SundogError:
-        return []
+        return {}
+
+
+def _beginning(known: Iterable[str], begun: str) -> List[str]:
     return [name for name in known if name.startswith(begun)]
