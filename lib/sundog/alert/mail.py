@@ -131,8 +131,12 @@ def _mail(p: Params, message: Message) -> bytes:
     from email.policy import SMTP
     from email.utils import formatdate
     thread = f"{message.cluster}.{message.incident}"
+    mail = EmailMessage(policy=SMTP)
+    # A server may refuse 8-bit text that was not announced (RFC 6152), and very long lines.
+    is_plain = message.text.isascii() and all(len(line) <= 900 for line in message.text.split("\n"))
+    mail.set_content(message.text, cte="7bit" if is_plain else "quoted-printable")
     # It refuses a line break in a header. Shorter lines would be broken at the beginning of a subject, too.
-    mail = EmailMessage(policy=SMTP.clone(max_line_length=900))
+    mail.policy = SMTP.clone(max_line_length=900)
     mail["From"], mail["To"] = _sender(p), ", ".join(p.to)
     mail["Subject"] = f"[{message.cluster}] {message.headline}"
     mail["Date"] = formatdate(localtime=True)
@@ -143,7 +147,6 @@ def _mail(p: Params, message: Message) -> bytes:
     mail["Auto-Submitted"] = "auto-generated"
     if message.severity == "error":
         mail["Importance"] = "high"
-    mail.set_content(message.text)
     return mail.as_bytes()
 
 

@@ -2,6 +2,7 @@
 import json
 import socket
 import ssl
+import subprocess
 import syslog
 from pathlib import Path
 from typing import Any, Dict, List
@@ -40,7 +41,7 @@ def test_a_mail_has_the_answer_in_its_subject_and_its_followers_are_in_its_threa
     first, second = mails.mails
     assert mails.to[0] == ["a@example.com", "b@example.com"]
     assert first["Subject"] == "[shop] db is down: no host can run it" and first["Importance"] == "high"
-    assert "Cause: …" in first.get_content()
+    assert "Cause: …" in first.get_content() and first.as_bytes().isascii()
     assert (first["Message-ID"], first["References"]) == ("<shop.417@sundog>", None)
     assert (second["Message-ID"], second["References"]) == ("<shop.417.2@sundog>", "<shop.417@sundog>")
 
@@ -105,6 +106,31 @@ class Hook:
             self.heads.append(head)
             self.posted.append(json.loads(heard.read(length)))
         line.sendall(page(b"thank you", self.status, "Location: http://127.0.0.1:1/"))
+
+
+def test_a_webhook_at_an_ipv6_address_has_the_usual_port(monkeypatch: pytest.MonkeyPatch) -> None:
+    called = []
+
+    def refuse(address: Any, *_: Any) -> None:
+        called.append(address)
+        raise ConnectionRefusedError
+    monkeypatch.setattr(socket, "create_connection", refuse)
+    for scheme in ("http", "https"):
+        with pytest.raises(SundogError):
+            tell("webhook", url=f"{scheme}://[2001:db8::5]/", certificate="any")
+    assert called == [("2001:db8::5", 80), ("2001:db8::5", 443)]
+
+
+def test_the_servers_own_certificate_is_trusted_without_its_issuers(tmp_path: Path) -> None:
+    for name, more in (("ca", ""), ("own", "-CA ca.pem -CAkey ca.key -addext subjectAltName=IP:127.0.0.1 "
+                                           "-addext basicConstraints=CA:FALSE")):
+        subprocess.run(f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} -keyout {name}.key "
+                       f"-out {name}.pem {more}".split(), cwd=tmp_path, check=True, capture_output=True)
+    context, hook = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), Hook()
+    context.load_cert_chain(tmp_path / "own.pem", tmp_path / "own.key")
+    with server(hook, context) as port:
+        tell("webhook", url=f"https://127.0.0.1:{port}/", certificate=str(tmp_path / "own.pem"))
+    assert hook.posted
 
 
 def test_a_webhook_gets_the_incident_as_json_and_no_redirect_is_followed(tmp_path: Path) -> None:
