@@ -24,7 +24,8 @@ def ask(p: Params, call: Call) -> str:
         raise Stalled(f"{p.run.split()[0]} did not end within {call.within_s:g} s; {said}")
     if not 0 <= done.rc < 126:
         raise NotTold(f"{p.run.split()[0]} ended with status {done.rc}; {said}", tells=done.rc in (126, 127))
-    if call.zone and done.rc and done.err.startswith("zlogin: "):
+    # zlogin(1) runs the command by su(8), which ends with status 1 for an unknown user.
+    if call.zone and done.rc and done.err.startswith(("zlogin: ", "su: Unknown id")):
         raise NotTold(f"zone {call.zone} cannot be entered: {done.last_line}", tells=True)
     if done.rc:
         raise NotServed(f"{said} (status {done.rc})")

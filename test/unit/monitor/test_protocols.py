@@ -1,5 +1,6 @@
 """Monitors of mail, files, directories and names: what each says, and what it makes of the replies."""
 import socket
+import ssl
 import threading
 from pathlib import Path
 from typing import Any, Dict, List
@@ -41,6 +42,9 @@ def login(tmp_path: Path) -> Dict[str, str]:
     ("pop3", [b"+OK ready\r\n", b"+OK bye\r\n"], GOOD, "it greets"),
     ("pop3", [b"-ERR [SYS/TEMP] later\r\n"], UNSURE, "no time"),
     ("imap", [b"* OK ready\r\n", b"* 3 EXISTS\r\na OK done\r\n", b"* BYE\r\na OK\r\n"], GOOD, "it answers"),
+    ("ftp", [b"220-Welcome\r\n\r\n2027 rules\r\n220 files\r\n", b"200 ok\r\n", b"221 bye\r\n"], GOOD, "it greets"),
+    ("imap", [b"* OK Waiting\r\n* OK ready\r\n", b"a OK done\r\n", b"* BYE\r\n"], GOOD, "it answers"),
+    ("imap", [b"* BYE [UNAVAILABLE] later\r\n"], UNSURE, "no time"),
     ("imap", [b"* BYE disabled\r\n"], BAD, "it answers '* BYE disabled'"),
 ])
 def test_a_server_of_lines_is_asked_in_its_own_language(
@@ -97,6 +101,9 @@ def test_a_conversation_goes_on_by_tls(
 
     def act(line: socket.socket) -> None:
         line.sendall(greeting)
+        if type_name == "smtp":         # Exim takes STARTTLS only after it has offered it
+            assert line.recv(100).startswith(b"EHLO ")
+            line.sendall(b"250 STARTTLS\r\n")
         assert line.recv(100) == asks
         line.sendall(goes_on)
         with context.wrap_socket(line, server_side=True) as safe:
@@ -106,6 +113,20 @@ def test_a_conversation_goes_on_by_tls(
     with server(act) as port:
         found = look(type_name, port, tls="starttls")
     assert found.condition is GOOD and "ends on 20" in found.warning
+
+
+def test_a_server_that_wants_a_client_certificate_has_not_failed() -> None:
+    context = certificate().context
+    context.verify_mode = ssl.CERT_REQUIRED
+
+    def act(line: socket.socket) -> None:
+        try:
+            context.wrap_socket(line.dup(), server_side=True)
+        except ssl.SSLError:
+            keeps_silent(line)
+    with server(act) as port:
+        found = look("imap", port, tls="direct")
+    assert found.condition is UNSURE and "wants a client certificate" in found.warning, found
 
 
 LDAP_OK = bytes.fromhex("0a0100 0400 0400")

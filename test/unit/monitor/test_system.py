@@ -140,9 +140,10 @@ def test_a_command_runs_as_its_user_in_the_zone_as_it_stands(monkeypatch: pytest
     assert host.asked == ["/usr/sbin/zlogin -l app web1 /bin/sh -c '/opt/ask '\"'\"'a b'\"'\"' $HOME'"]
 
 
-def test_a_zone_that_lets_nobody_in_says_nothing_of_what_runs_there(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("err", ["zlogin: login allowed only to running zones.\n", "su: Unknown id: app\n"])
+def test_a_zone_that_lets_nobody_in_says_nothing_of_what_runs_there(err: str, monkeypatch: pytest.MonkeyPatch) -> None:
     def run(argv: Any, **_: Any) -> Done:
-        return Done(tuple(argv), 1, "", "zlogin: login allowed only to running zones (web1 is 'ready').\n", False, 0.0)
+        return Done(tuple(argv), 1, "", err, False, 0.0)
     monkeypatch.setattr(talk, "run", run)
     found = look("command", "web1", run="/opt/ask")
     assert found.condition is UNSURE and "zone web1 cannot be entered" in found.detail

@@ -19,6 +19,7 @@ class Speech(NamedTuple):
     bye: str
     ends: Callable[[bytes, bool], bool] = lambda line, is_first: True       # is it the last line of a reply?
     asides: Beginnings = ()             # lines that may greet, but answer no command
+    hello: str = ""                     # said before TLS is asked for
 
 
 def of_codes(line: bytes, is_first: bool) -> bool:
@@ -36,6 +37,8 @@ def greeted(call: Call, speech: Speech, p: Any) -> Talk:
             talk.encrypt(p.certificate)
         _greeting(talk, speech)
         if p.tls == "starttls":
+            if speech.hello:
+                _reply(talk, speech, speech.hello)
             say, good = speech.starttls
             reply = _reply(talk, speech, say)
             if not reply.startswith(good):

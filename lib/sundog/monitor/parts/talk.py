@@ -284,6 +284,10 @@ class Talk:
         except socket.timeout:
             raise self.call.unanswered(self.where, self.heard) from None
         except OSError as error:
+            # TLS 1.3 refuses a client only after the handshake.
+            if "CERTIFICATE" in str(getattr(error, "reason", "")):
+                raise NotTold(f"{self.where} wants a client certificate", "ask a port that needs none",
+                              tells=True) from None
             raise NotServed(f"{self.where} breaks the connection off: {error.strerror or error}") from None
 
     # ---- as a socket, for drivers and http.client
