@@ -100,6 +100,13 @@ def looked_at(cluster: Optional[Cluster]) -> Host:
     return Host((objections(cluster) if cluster else []) + lacks, warnings, [one.plain() for one in found])
 
 
+def of_this_host() -> Dict[str, Any]:
+    """The answer to the operation `check-host`."""
+    reading = read(IN_FORCE)
+    host = looked_at(reading.cluster)
+    return {"lacks": host.lacks, "warnings": [*map(str, reading.problems), *host.warnings], "text": host.verdict}
+
+
 def say_host(session: Session, host: Host) -> int:
     """The answer where there is no configuration."""
     session.say("\n".join([*host.lines, f"{host.verdict}; there is no {IN_FORCE} yet"]), {

@@ -1,9 +1,11 @@
 """`sundog collect`: one archive with what somebody who helps from far away asks first. No secrets are in it."""
+import base64
 import glob
 import io
 import os
 import platform
 import tarfile
+import tempfile
 import time
 from typing import Any, Callable, Dict, List, Tuple
 
@@ -45,9 +47,29 @@ def command(session: Session, output: str, anonymous: bool) -> None:
       sundog collect --anonymous --output /tmp/shop.tar.gz
       sundog collect --json
     """
+    name, texts, missing = gathered(session, anonymous)
+    path = output or f"{name}.tar.gz"
+    write(path, name, texts)
+    lines = [f"{part} is not to be had: {why}" for part, why in missing.items()]
+    session.say("\n".join([*lines, f"{path} has {len(texts)} files, {os.path.getsize(path) >> 10} KB; look through it "
+                           "before you send it"]),
+                {"ok": True, "file": path, "parts": list(texts), "missing": missing})
+
+
+def for_download(control: str, anonymous: bool) -> Dict[str, Any]:
+    """The answer to the operation `collect`."""
+    name, texts, missing = gathered(Session(control), anonymous)
+    with tempfile.TemporaryDirectory() as folder:
+        path = os.path.join(folder, name)
+        write(path, name, texts)
+        with open(path, "rb") as file:
+            return {"file": f"{name}.tar.gz", "content": base64.b64encode(file.read()).decode(), "missing": missing}
+
+
+def gathered(session: Session, anonymous: bool) -> Tuple[str, Dict[str, str], Dict[str, str]]:
+    """The archive's name, its texts without secrets, and why parts are missing."""
     host = os.uname().nodename.partition(".")[0]
     name = f"sundog-{'host' if anonymous else host}-{time.strftime('%Y%m%d-%H%M%S')}"
-    path = output or f"{name}.tar.gz"
     had: Dict[str, str] = {}
     missing: Dict[str, str] = {}
     with Progress() as progress:
@@ -60,12 +82,7 @@ def command(session: Session, output: str, anonymous: bool) -> None:
                 had[part] = had.get(part, "") + f"not to be had: {error}\n"
         progress.step("takes secrets out")
         clean = cleaner(anonymous, host)
-        texts = {part: clean(text) for part, text in had.items()}
-        write(path, name, texts)
-    lines = [f"{part} is not to be had: {why}" for part, why in missing.items()]
-    session.say("\n".join([*lines, f"{path} has {len(texts)} files, {os.path.getsize(path) >> 10} KB; look through it "
-                           "before you send it"]),
-                {"ok": True, "file": path, "parts": list(texts), "missing": missing})
+        return name, {part: clean(text) for part, text in had.items()}, missing
 
 
 def parts(session: Session) -> List[Part]:

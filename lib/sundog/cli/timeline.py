@@ -30,7 +30,8 @@ _TIME = 9
 def command(session: Session, group: str, count: int, directory: str, files: Sequence[str]) -> None:
     """Show how GROUP moved and how long each phase took: the last move as bars, beside earlier ones.
 
-    How long each resource took is asked of the host where it stopped or started. AWAY is how long nobody was served.
+    How long each resource took is asked of the host where it stopped or started. AWAY is how long it was not online.
+    FIRST ANSWER is the time from there until all its monitors were answered well; a group without monitors has none.
 
     \b
     Examples:

@@ -24,6 +24,7 @@ GROUPS: Dict[str, Code] = {
         "end who holds it up on its owner, then `sundog group clear GROUP`, or reset that host"),
     "GROUP-STARTING": Code(31, NOTICE, "owner", "a group's instances are being enabled"),
     "GROUP-ONLINE": Code(32, NOTICE, "owner", "all instances of a group are online"),
+    "GROUP-ANSWERS": Code(331, NOTICE, "owner", "all monitors of a group have had a good answer since its start"),
     "POOL-REGUID": Code(
         33, NOTICE, "owner",
         "a pool has got another GUID while it was online, by `zpool reguid`; the cluster knows it by that from now"

@@ -14,6 +14,7 @@ from sundog.console.login.sessions import Session
 from sundog.console.openapi import description, offered
 from sundog.console.state import Console, Refusal, address_of, answered, body, console_of
 from sundog.control.operations import OPERATIONS, READ, BadRequest, understood
+from sundog.version import VERSION
 
 READ_WITHIN_S = 120.0
 #: The slowest fence device, or a preflight on all hosts.
@@ -113,7 +114,7 @@ async def _events(console: Console, session: Session) -> AsyncIterator[bytes]:
             if time.monotonic() >= alive_at:
                 alive_at = time.monotonic() + _KEEP_ALIVE_S
                 # A comment would not reach the page's script.
-                yield b"event: alive\ndata: {}\n\n"
+                yield f'event: alive\ndata: {{"version":"{VERSION}"}}\n\n'.encode()
             with suppress(asyncio.TimeoutError):
                 await within(news.wait(), alive_at - time.monotonic())
     finally:

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Tuple
 from urllib.parse import urlsplit
 
-from sundog.config.fields import AbsPath, BadValue, Duration, Field, Word
+from sundog.config.fields import AbsPath, Address, BadValue, Duration, Field, Word
 from sundog.config.load import text_of
 from sundog.config.problems import ERROR, ConfigError, Mark, Problem
 from sundog.config.sections.holders import Server
@@ -66,6 +66,7 @@ class Login(Word):
 _PATH, _NEEDED_PATH = Key(Scalar(AbsPath)), Key(Scalar(AbsPath), required=True)
 SHAPE = Section({
     "listen": Key(Scalar(Server)),
+    "proxies": Key(ListOf(Scalar(Address))),
     "tls": Key(Section({"certificate_file": _NEEDED_PATH, "key_file": _NEEDED_PATH})),
     "logins": Key(ListOf(Scalar(Login))),
     "sessions": Key(Section({"idle": Key(Scalar(Lifetime)), "longest": Key(Scalar(Lifetime))})),
@@ -110,6 +111,7 @@ class Settings:
     longest_s: float = 12 * 3600.0
     provider: Optional[Provider] = None
     tokens: Tuple[Token, ...] = ()
+    proxies: Tuple[str, ...] = ()
 
 
 def load(path: str = FILE, cluster_file: str = CLUSTER, control: str = CONTROL) -> Settings:
@@ -183,4 +185,5 @@ def _settings(top: Record, report: Report, clusters: Dict[str, List[Endpoint]]) 
         read(own, "key_file", lambda key: tls.serving(own.value("certificate_file"), key)) if own else None, logins,
         sessions.value("idle").seconds if "idle" in sessions else Settings.idle_s,
         sessions.value("longest").seconds if "longest" in sessions else Settings.longest_s,
-        provider if OIDC in logins else None, tuple(tokens))
+        provider if OIDC in logins else None, tuple(tokens),
+        tuple(str(one.value) for one in top.value("proxies", ())))

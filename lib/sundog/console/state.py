@@ -2,6 +2,8 @@
 import asyncio
 import hmac
 import json
+from contextlib import suppress
+from ipaddress import ip_address
 from typing import Any, Awaitable, Callable, Dict, Optional, Set
 
 from starlette.requests import Request
@@ -76,7 +78,16 @@ def console_of(request: Request) -> Console:
 
 
 def address_of(request: Request) -> str:
-    host = request.client.host if request.client else "nowhere"
+    """Only the last entry of X-Forwarded-For is the proxy's own word."""
+    host = _unmapped(request.client.host) if request.client else "nowhere"
+    with suppress(ValueError):
+        if ip_address(host) in map(ip_address, console_of(request).settings.proxies):
+            last = ",".join(request.headers.getlist("x-forwarded-for")).rpartition(",")[2]
+            return str(ip_address(_unmapped(last.strip())))
+    return host
+
+
+def _unmapped(host: str) -> str:
     return host.removeprefix("::ffff:") if "." in host else host
 
 

@@ -7,7 +7,8 @@ from datetime import datetime
 from typing import Any, Dict, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 NOTICED, STOPPED, PASSED_ON, STARTED = "noticed", "stopped", "passed on", "started"
-KINDS = (NOTICED, STOPPED, PASSED_ON, STARTED)
+ANSWERED = "first answer"
+KINDS = (NOTICED, STOPPED, PASSED_ON, STARTED, ANSWERED)
 #: What a node that fell silent has to do with a group that starts elsewhere so much later, seconds.
 _RECENT_S = 600.0
 #: How far the clocks of two hosts may differ for one's steps to be matched with the other's phase.
@@ -15,7 +16,7 @@ _SKEW_S = 5.0
 _SILENT = re.compile(r"last heard ([\d.]+) s ago")
 #: What an owner's journal tells, and no chronicle.
 DONE = frozenset(("GROUP-STOPPING", "GROUP-STOPPED", "GROUP-STARTING", "GROUP-ONLINE", "GROUP-KEPT", "RESOURCE-ILL",
-                  "RESOURCE-WELL"))
+                  "RESOURCE-WELL", "GROUP-ANSWERS"))
 
 Entry = Mapping[str, Any]
 
@@ -86,6 +87,24 @@ def with_steps(move: Move, foreign: Sequence[Entry]) -> Move:
         off_s, entry = min(near, key=lambda pair: pair[0])
         return phase._replace(steps=steps(phase.end, entry)) if off_s < _SKEW_S else phase
     return move._replace(phases=tuple(map(filled, move.phases)))
+
+
+def with_answers(found: Sequence[Move], entries: Iterable[Entry]) -> List[Move]:
+    """End each move with the time until its monitors were answered. `entries`: of its group, from any hosts."""
+    answered = list(found)
+    for entry in entries:
+        waits = steps(0.0, entry) if entry["code"] == "GROUP-ANSWERS" else ()
+        if not waits:
+            continue
+        took_s = -waits[0].begin
+        online_at = seconds(entry) - took_s
+        off_s, at = min(((abs(move.phases[-1].end - online_at), at) for at, move in enumerate(found)
+                         if move.target == entry["node"]), default=(_SKEW_S, 0))
+        if off_s < _SKEW_S:
+            begin = found[at].phases[-1].end
+            phase = Phase(ANSWERED, ANSWERED, begin, begin + took_s, steps(begin + took_s, entry))
+            answered[at] = found[at]._replace(phases=(*found[at].phases, phase))
+    return answered
 
 
 def moves(entries: Iterable[Entry], group: str) -> List[Move]:

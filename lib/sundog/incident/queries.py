@@ -7,7 +7,7 @@ from sundog.config.fields import quoted
 from sundog.errors import ConfigProblem
 from sundog.incident import entries, read, story, words
 from sundog.incident.entries import Choice, Entry
-from sundog.incident.moves import DONE, moves, with_steps
+from sundog.incident.moves import DONE, moves, with_answers, with_steps
 
 Answer = Dict[str, Any]
 
@@ -30,7 +30,8 @@ def incidents(folder: str, lines: int, wanted: str = "", group: str = "") -> Ans
 
 def timeline(folder: str, group: str, count: int, files: Sequence[str] = (), foreign: Sequence[Entry] = ()) -> Answer:
     """`foreign`: entries of other hosts, which add the steps of resources."""
-    found = moves(entries.merged([*_known(folder), *map(entries.read, files)]), group)[-count:]
+    known = entries.merged([*_known(folder), *map(entries.read, files)])
+    found = with_answers(moves(known, group), (one for one in (*known, *foreign) if one.get("group") == group))[-count:]
     return {"moves": [with_steps(move, foreign).plain() for move in found]}
 
 

@@ -41,6 +41,8 @@ COMES_UP_S = 5.0
 OVERDUE_AFTER = 4
 #: "Could not tell" becomes a warning when it lasts this long.
 BLIND_S = 300.0
+#: After a start a monitor also asks between its turns, to time the first answer. This is the shortest pause.
+EARLY_S = 0.25
 LONGEST_TEXT = 500
 NEVER_GOOD = "it has found nothing good since it was configured, and moves nothing before it does"
 
@@ -105,6 +107,7 @@ class Item:
         self.blind = ""                 # the warning of a lasting "could not tell"
         self.told: Dict[str, Any] = {}
         self.wake_at = 0.0
+        self.early_at = float("inf")    # of a look between its turns, which counts only if it finds good
         self.urgent_at = since          # an answer from before that is old
         self.trouble_at = since         # when the first look began that found it other than good
         self.bad_at = float("inf")      # since when no look has found it good, and one bad
@@ -158,20 +161,27 @@ class Watch:
             same = old is not None and old.epoch == epoch and (first or old.run == run)
             items = old.items if old is not None and same else {}
             self.groups[name] = Watched(epoch, run, {
-                resource: self._item(now, name, resource, spec(one), items.get(resource), same)
+                resource: self._item(now, name, resource, spec(one), items.get(resource), same, first)
                 for resource, one in {**told["resources"], **told.get("monitors", {})}.items()})
         if first:
             self._tell_anew(now)
 
     def _item(self, now: float, group: str, resource: str, wanted: Spec, known: Optional[Item],
-              runs: bool) -> Item:
+              runs: bool, first: bool) -> Item:
         if known is not None and known.spec.asks == wanted.asks:
             known.spec = wanted
             return known
         item = Item(group, resource, wanted, now)
         item.on_trial = runs and wanted.is_monitor
         self._wake(item, item.next_at(now))
+        if group and not first:
+            self._ask_early(item, now)
         return item
+
+    def _ask_early(self, item: Item, at: float) -> None:
+        if not (item.served or item.on_trial) and at < min(item.wake_at, item.since + (item.spec.start_wait_s or 0)):
+            item.early_at = at
+            self._wake(item, at)
 
     def _tell_anew(self, now: float) -> None:
         """What was well, at once. What was not may have been restarted meanwhile: it is looked at first."""
@@ -208,6 +218,7 @@ class Watch:
 
     def _due(self, item: Item, now: float, at: float) -> None:
         confirms = now >= item.confirm_at
+        item.early_at = now if at == item.early_at else float("inf")
         self._wake(item, item.next_at(now) if confirms else min(item.next_at(now), item.confirm_at))
         key = (item.group, item.resource, False)
         if key not in self._out:
@@ -248,6 +259,11 @@ class Watch:
         item, _ = self._out.pop(key)
         late = key in self._late
         self._late.discard(key)
+        early = order.at == item.early_at
+        if look.answer == BAD and order.how == PROBE:
+            self._ask_early(item, now + max(EARLY_S, (now - item.since) / 2))
+        if early and look.answer != GOOD:
+            return
         if item.spec.is_monitor and self._lives(item):
             self._record(item, order, now, look)
         if late or not self._lives(item) or order.how == SECOND and item.good_at > order.at:

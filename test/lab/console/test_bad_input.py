@@ -109,7 +109,11 @@ def test_files_are_imported_edited_and_exported_without_a_cluster(window):
 
 def test_the_administrator_of_one_group_is_offered_only_that(browser, console, annex):
     annex.rights["alice"] = {"read": False, "manage": False, "configure": False, "groups": ["constructor"]}
-    with opened(browser, console, "alice") as window:
+    with opened(browser, console, "alice", timezone_id="Asia/Tokyo") as window:
+        window.go("cluster/annex/groups/constructor")
+        expect(window.main).to_contain_text("2026-01-01 09:00:00")
+        window.field("Time zone").select_option("UTC")
+        expect(window.main).to_contain_text("2026-01-01 00:00:00")
         window.go("cluster/annex/groups")
         expect(window.main.get_by_role("rowheader")).to_have_text(["constructor"])
         expect(window.button("Move")).to_be_visible()
@@ -125,3 +129,36 @@ def test_a_silent_cluster_comes_first_and_keeps_its_last_picture(window, annex):
     expect(window.chip("n2", "constructor")).to_be_visible()
     annex.show(STATUS)
     expect(window.main.locator(".pill")).to_have_text("healthy")
+
+
+def test_tabs_share_one_stream_and_it_outlives_the_tab_that_has_it(window, console, annex):
+    with window.page.context.new_page() as page:
+        page.goto(console.url)
+        expect(page.locator("main h2")).to_have_text(["remote", "annex"])
+        until(lambda: len(console.console.streams["root"]) == 1)
+        annex.show({**STATUS, "leader": None})
+        expect(window.main).to_contain_text("critical")
+    annex.show(STATUS)
+    expect(window.main).to_contain_text("Nothing needs attention.")
+
+
+def test_a_dialog_warns_of_a_lost_answer_and_does_not_stay_over_another_cluster(window):
+    expect(window.field("Clusters").locator("a span")).to_have_text(["annex", "remote"])
+    window.go("cluster/annex/events")
+    window.page.route("**/note", lambda route: route.fulfill(status=504, body="Gateway Time-out"), times=1)
+    window.button("Write a note").click()
+    window.enter("Text", "once")
+    expect(window.dialog).to_contain_text("It may have been carried out.")
+    window.go("cluster/remote/overview")
+    expect(window.dialog).to_have_count(0)
+
+
+def test_a_page_that_wakes_without_its_console_calls_nothing_healthy(window):
+    window.go("cluster/annex/overview")
+    window.page.route("**/session", lambda route: route.abort())
+    window.page.evaluate("() => { let now = Date.now(); Date.now = () => now += 60000; }")
+    expect(window.main).to_contain_text("Last heard")
+    expect(window.page).to_have_title(re.compile("annex: unknown"))
+    window.page.unroute("**/session")
+    window.page.reload()
+    expect(window.page).to_have_title(re.compile("annex: healthy"))

@@ -81,6 +81,7 @@ def test_a_group_is_moved_by_the_keyboard_alone(window, ask):
     expect(page.get_by_label("Last action")).to_contain_text(f"db online {target}")
     assert owner(ask, "db") == target
     expect(page.locator("details", has_text=f"What SMF says on {target}")).to_contain_text("State: online since")
+    expect(window.main.locator(".bars").first).to_contain_text(re.compile(f"starts on {target}.*first answer.*orders"))
 
 
 def test_a_restart_brings_a_group_back_on_its_host(window, ask):

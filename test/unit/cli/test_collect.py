@@ -1,4 +1,5 @@
 """`sundog collect`: what is in the archive, and that no secret is."""
+import base64
 import json
 import os
 import tarfile
@@ -79,3 +80,11 @@ def test_it_works_without_a_coordinator_and_says_what_is_missing(host, sundog): 
     assert "host-2 at address-" in found["journal"] and "n1:" not in found["cluster.yaml"]
     code, _, err = sundog("collect", "--output", "x.tar.gz")
     assert code == 1 and "x.tar.gz: File exists" in err
+
+
+def test_the_archive_for_the_console_has_no_secret_either(host, monkeypatch):
+    monkeypatch.setattr(collect, "COMMANDS", ())
+    monkeypatch.setattr(collect, "check", str)
+    told = collect.for_download(str(host / "control"), anonymous=False)
+    (host / told["file"]).write_bytes(base64.b64decode(told["content"]))
+    assert "with (removed) and (removed)" in files(told["file"])["journal"] and "status.json" in told["missing"]

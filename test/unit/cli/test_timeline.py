@@ -5,7 +5,7 @@ import pytest
 
 from sundog.cli.main import run
 from sundog.daemon.groups.durations import Durations
-from sundog.incident.moves import NOTICED, PASSED_ON, STARTED, STOPPED, moves
+from sundog.incident.moves import ANSWERED, NOTICED, PASSED_ON, STARTED, STOPPED, moves, with_answers
 
 
 def entry(at, code, node, text, **more):
@@ -44,6 +44,15 @@ def test_the_owners_journals_tell_of_each_resource_besides():
     assert spans(move) == [(STOPPED, 0.4), (PASSED_ON, 0.2), (STARTED, 1.0)]
     assert [step.text for step in move.phases[2].steps] == ["zpool data", "floating-ip ip"]
     assert move.phases[2].steps[0].took_s == pytest.approx(0.8) and move.away_s == pytest.approx(1.6)
+
+
+def test_the_first_answer_ends_its_own_move_though_the_owners_clock_differs():
+    answers = entry(43.0, "GROUP-ANSWERS", "n2", "", steps={"monitor port": [30.0, 29.0], "monitor sql": [30.0, 0.0]})
+    found = moves([*FIRST, *LEADER], "web")
+    first, move = with_answers(found, [answers, answers])
+    assert first == found[0] and spans(move) == [(STOPPED, 0.5), (STARTED, 1.2), (ANSWERED, 30.0)]
+    assert [step.took_s for step in move.phases[-1].steps] == [1.0, 30.0]
+    assert with_answers(found, [{**answers, "node": "n1"}]) == found
 
 
 def test_a_failover_begins_when_the_dead_host_was_last_heard():
@@ -94,8 +103,8 @@ def test_the_last_move_is_drawn_beside_earlier_ones(tmp_path, capsys):
     assert ", from n1 to n2: an operator moves it to n2" in lines[0] and max(map(len, lines[:8])) <= 100
     assert "  starts on n2" in lines[4] and lines[4].endswith("====    1.00 s") and "zpool data" in lines[5]
     table = [" ".join(line.split()[2:]) for line in lines[9:]]
-    assert table == ["n1 n2 - 0.40 s 0.20 s 1.00 s 1.60 s an operator moves it to n2",
-                     "- n1 - - - 1.00 s - first start"]
+    assert table == ["n1 n2 - 0.40 s 0.20 s 1.00 s - 1.60 s an operator moves it to n2",
+                     "- n1 - - - 1.00 s - - first start"]
     assert run(["timeline", "wab", *words]) == 1 and "a move of wab" in capsys.readouterr().err
     assert run(["timeline", "web", *words, "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["moves"][1]["phases"][2]["steps"][0] == {

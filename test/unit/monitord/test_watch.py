@@ -297,3 +297,16 @@ def test_a_monitor_that_is_wrong_from_the_beginning_makes_nothing_ill_that_runs(
     world.answers["page"] = Look(BAD, "nobody listens")
     world.pass_s(20)
     assert world.last("page")[0] == BAD
+
+
+def test_the_first_answer_after_a_start_does_not_wait_for_the_monitors_turn() -> None:
+    world = World(page=resource("http", every_s=3600.0, start_wait_s=30.0))
+    world.answers["page"] = Look(BAD, "refused")
+    world.pass_s(2)
+    assert world.told == [] and world.watch.samples == []
+    world.answers["page"] = WELL
+    world.pass_s(1)
+    assert world.told == [("page", GOOD, "fine")]
+    asked = len(world.looks)
+    world.pass_s(30)
+    assert len(world.looks) == asked < 10

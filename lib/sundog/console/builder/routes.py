@@ -10,9 +10,9 @@ from starlette.routing import BaseRoute, Route
 from sundog.config import json_schema, schema
 from sundog.config.install import FILE
 from sundog.config.tree import MAX_DEPTH
-from sundog.console.builder import archive, drafts, edit
+from sundog.console.builder import archive, drafts, edit, members
 from sundog.console.state import body
-from sundog.control.operations import TEXT, TEXTS, BadRequest, value_of
+from sundog.control.operations import TEXT, TEXTS, BadRequest, Word, value_of
 from sundog.errors import SundogError
 from sundog.resource import parameters
 
@@ -22,7 +22,8 @@ Answer = Dict[str, Any]
 
 def routes() -> List[BaseRoute]:
     return [_route(name, work) for name, work in (("schema", _schema), ("check", _check), ("edit", _edit),
-                                                  ("merge", _merge), ("import", _import), ("export", _export))]
+                                                  ("merge", _merge), ("import", _import), ("export", _export),
+                                                  ("member", _member))]
 
 
 def _route(name: str, work: Callable[[Words], Answer]) -> Route:
@@ -49,16 +50,19 @@ def _check(words: Words) -> Answer:
 
 
 def _edit(words: Words) -> Answer:
-    source, path, value = value_of("source", TEXT, words), words.get("path"), words.get("value")
+    source, path, value = value_of("source", TEXT, words), words.get("path"), _value(words)
     if not isinstance(path, list) or len(path) > MAX_DEPTH or any(type(step) not in (str, int) for step in path):
         raise BadRequest("path is no list of keys and indexes")
-    if value is not None and not _is_value(value, MAX_DEPTH):
-        raise BadRequest("value is not made of texts, lists and mappings")
     if "name" in words:
         source, path = edit.renamed(source, path, value_of("name", TEXT, words)), [*path[:-1], words["name"]]
     else:
         source = edit.with_value(source, path, value)
     return {"source": source, "line": edit.line_of(edit.root_of(source), path)}
+
+
+def _member(words: Words) -> Answer:
+    kind = value_of("kind", Word(allowed=tuple(members.PLACES)), words)
+    return members.changed(_draft(words), kind, value_of("name", TEXT, words), _value(words))
 
 
 def _merge(words: Words) -> Answer:
@@ -83,6 +87,12 @@ def _draft(words: Words, key: str = "draft") -> drafts.Draft:
     if FILE not in draft:
         raise BadRequest(f"{key} has no {FILE}")
     return draft
+
+
+def _value(words: Words) -> Any:
+    if words.get("value") is not None and not _is_value(words["value"], MAX_DEPTH):
+        raise BadRequest("value is not made of texts, lists and mappings")
+    return words.get("value")
 
 
 def _is_value(value: Any, depth: int) -> bool:

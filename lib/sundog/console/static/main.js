@@ -1,16 +1,17 @@
 // The frame of the page, and which view it shows.
 import { actionDialog, lastAction } from "./actions/dialog.js";
-import { connect, live, logOut, session } from "./base/api.js";
+import { connect, isCurrent, live, logOut, session } from "./base/api.js";
 import { h, mount, redraw } from "./base/dom.js";
-import { LANGUAGES, language, preferredLanguage, said, setLanguage, t } from "./base/language.js";
+import { BROWSER_ZONE, LANGUAGES, clock, language, preferredLanguage, said, setLanguage, t, timeZone } from "./base/language.js";
 import { FRESH_MS } from "./base/query.js";
 import { link, path } from "./base/route.js";
 import { banner, button, empty, loading, select, state, toneOf } from "./base/widgets.js";
 import { builder } from "./builder/builder.js";
+import { hasDrafts } from "./builder/draft.js";
 import { events } from "./views/events.js";
 import { fleet } from "./views/fleet.js";
 import { groups } from "./views/groups.js";
-import { health, worstFirst } from "./views/health.js";
+import { health } from "./views/health.js";
 import { hosts } from "./views/hosts.js";
 import { incidents } from "./views/incidents.js";
 import { loginDialog, loginPage } from "./views/login.js";
@@ -53,7 +54,7 @@ function clusterPage(name, viewName, item) {
       h("a", { key: one.name, href: link(cluster, one.name), ...current(one.name === view.name) }, one.label))),
     !cluster.reachable && banner("bad", h("div", h("strong", t("This cluster does not answer.")), " ",
       status && t("This is the last state that it reported."), h("p", said(cluster.error)))),
-    status && h("div.stack", { key: path().join("/"), class: cluster.reachable && live.connected ? "" : "stale" },
+    status && h("div.stack", { key: path().join("/"), class: cluster.reachable && isCurrent() ? "" : "stale" },
       view.draw(cluster, ...item)),
   ];
 }
@@ -63,7 +64,7 @@ function content() {
   if (place === "cluster") return clusterPage(name, view, item);
   const [label, draw] = place === "builder" ? [t("New cluster"), builder] : [t("All clusters"), fleet];
   title(label);
-  return [h("div.page-head", h("h1", label)), h("div.stack", { key: place }, draw())];
+  return [h("div.page-head", h("h1", label)), h("div.stack", { key: place, class: draw === fleet && !isCurrent() ? "stale" : "" }, draw())];
 }
 
 /** An answer that a view cannot read must not freeze the page with an old state on it. */
@@ -85,29 +86,40 @@ function preferences() {
     select({ "aria-label": t("Language"), value: language,
       onchange: (event) => setLanguage(localStorage.language = event.target.value) }, Object.entries(LANGUAGES)),
     select({ "aria-label": t("Theme"), value: localStorage.theme, onchange: (event) => setTheme(event.target.value) },
-      [["auto", t("Auto")], ["light", t("Light")], ["dark", t("Dark")]]));
+      [["auto", t("Auto")], ["light", t("Light")], ["dark", t("Dark")]]),
+    session.user && select({ "aria-label": t("Time zone"), value: timeZone(), onchange: (event) => { localStorage.zone = event.target.value; } },
+      [...new Set([BROWSER_ZONE, "UTC"])]));
+}
+
+function leave() {
+  if (!hasDrafts() || confirm(t("A draft is not applied. Log out and discard it?"))) logOut();
 }
 
 function sidebar() {
   const [place, name] = path();
+  // A list by health would put another cluster under the pointer just when something happens.
+  const byName = [...live.clusters.values()].sort((a, b) => a.name.localeCompare(b.name));
   return h("header.sidebar",
     button(t("Skip to content"), focusContent, { class: "skip" }),
-    h("div.brand", h("img", { src: "/static/logo.svg", alt: "" }), "Sundog",
+    h("div.brand", h("img", { src: "static/logo.svg", alt: "" }), "Sundog",
       h("small", document.documentElement.dataset.version)),
     h("nav", { "aria-label": t("Clusters") },
       h("a", { href: "#/", ...current(!place) }, t("All clusters")),
-      worstFirst().map((cluster) => h("a.state", { key: cluster.name, href: link(cluster, "overview"),
+      byName.map((cluster) => h("a.state", { key: cluster.name, href: link(cluster, "overview"),
         class: toneOf(health(cluster).word), ...current(name === cluster.name) },
       h("span", cluster.name), h("small", said(health(cluster).word)))),
       h("a", { href: "#/builder", ...current(place === "builder") }, t("New cluster"))),
     preferences(),
-    h("div.user", h("span", session.user), button(t("Log out"), logOut)));
+    h("div.user", h("span", session.user), button(t("Log out"), leave)));
 }
 
 function page() {
-  const cutOff = !live.connected && banner("bad", t("The console does not answer. This page may be out of date. Trying again…"));
+  const cutOff = !live.connected && banner("bad", t("The console does not answer. This page may be out of date. Trying again…"),
+    live.heardAt > 0 && h("span", t("Last heard: {text}", { text: clock(live.heardAt) })));
+  const upgraded = live.version && live.version !== document.documentElement.dataset.version
+    && banner("warn", h("div", t("The console runs another version now.")), button(t("Reload"), () => location.reload()));
   if (!session.user) return session.ended ? loginPage(preferences()) : cutOff;
-  return [sidebar(), h("main", { key: "content", tabindex: -1 }, cutOff, guarded(content)), guarded(lastAction), guarded(actionDialog),
+  return [sidebar(), h("main", { key: "content", tabindex: -1 }, cutOff, upgraded, guarded(content)), guarded(lastAction), guarded(actionDialog),
     session.ended && loginDialog()];
 }
 

@@ -11,6 +11,7 @@ from sundog.config.model import Cluster, Group, Resource
 from sundog.core.group.recovery import by_monitor
 from sundog.core.ledger import upkeep
 from sundog.core.ledger.events import (
+    Activated,
     Configured,
     Deactivated,
     Event,
@@ -24,6 +25,7 @@ from sundog.core.ledger.timeouts import Stretch, factor
 from sundog.daemon.groups.execute import Execution
 from sundog.daemon.groups.track import ACTIVE
 from sundog.daemon.monitors import compare, verdicts
+from sundog.daemon.monitors.first_answers import FirstAnswers
 from sundog.daemon.monitors.own import HOST, OwnMonitors
 from sundog.daemon.monitors.verdicts import BAD, GOOD, OFF, WAITING, Found
 from sundog.daemon.tasks import Tasks, in_thread
@@ -63,6 +65,7 @@ class Watched:
         self._happen, self._tell = happen, tell
         self._online: Dict[str, Online] = {}
         self._runs = 0
+        self._first_answers = FirstAnswers(node, loop.time, tell)
         self._found: Dict[Tuple[str, str], Tuple[int, Found, float]] = {}       # under which run, and since when
         self._ill: Dict[Tuple[str, str], Ill] = {}
         self._warned: Dict[Tuple[str, str], str] = {}
@@ -91,6 +94,8 @@ class Watched:
         if isinstance(event, (Restarted, Deactivated)):
             self._online.pop(event.group, None)                 # if it is online after that it is so anew
         self._follow()
+        if isinstance(event, Activated) and event.ok and event.group in self._online:
+            self._first_answers.online(self._online[event.group].group)
         if isinstance(event, Configured) and self._own is not None:
             self._own.configure(event.cluster.monitors)
             for changed in self._monitors:
@@ -238,6 +243,8 @@ class Watched:
         self._found[key] = online.run, found, \
             since if before is not None and before.state == found.state else self._loop.time()
         self._warn(key, found)
+        if found.state == GOOD:
+            self._first_answers.good(*key)
         if found.known and (before is None or before.known != found.known):
             self._happen(Identified(online.group.name, found.known))
         concerns = next((one.resource for one in online.group.monitors if one.name == name), name)

@@ -55,7 +55,8 @@ async def outages(call: Call, here: bool) -> Answer:
 
 async def timeline(call: Call, group: str, moves: int) -> Answer:
     _bounded("moves", moves, 1, 1000)
-    told = await _gathered(call, 4 * moves, Choice((group,), codes=("GROUP-ONLINE", "GROUP-STOPPED")), {}, False)
+    codes = ("GROUP-ONLINE", "GROUP-STOPPED", "GROUP-ANSWERS")
+    told = await _gathered(call, 5 * moves, Choice((group,), codes=codes), {}, False)
     found = await call.daemon.children.call(f"{_QUERIES}:timeline", folder=_folder(call), group=group, count=moves,
                                             foreign=told["entries"])
     return {"ok": True, "group": group, **found, "missing": told["missing"]}

@@ -50,6 +50,15 @@ def test_a_merge_loses_nobodys_change(ask, mine, theirs, merged):
     assert answer["draft"][MAIN].split() == merged.split() and answer["conflicts"] == merged.count("=======")
 
 
+def test_a_host_leaves_its_groups_too_and_a_vote_holder_comes_and_goes(ask):
+    two = ask("member", draft=SHOP, kind="node", name="n3")
+    assert "n3" not in two["source"] and two["warnings"]
+    source = ask("member", draft={**SHOP, MAIN: two["source"]}, kind="quorum", name="w1",
+                 value={"type": "witness", "address": "10.9.0.9", "port": "4000"})["source"]
+    assert "10.9.0.9" in source
+    assert "10.9.0.9" not in ask("member", draft={**SHOP, MAIN: source}, kind="quorum", name="w1")["source"]
+
+
 def test_an_export_can_be_imported(ask):
     assert ask("import", name="shop.tar", content=ask("export", draft=SHOP)["content"])["files"] == SHOP
 
@@ -65,6 +74,9 @@ def test_a_file_from_windows_is_read(ask, encoding):
     ("import", {"name": "a.yaml", "content": encoded(b"#" * 300_000)}, "larger than 256 KiB"),
     ("import", {"name": "a.tar", "content": encoded(b"text")}, "no tar archive"),
     ("export", {"draft": {**SHOP, "../x": ""}}, "not a path inside"),
+    ("member", {"draft": SHOP, "kind": "node", "name": "n1", "value": {"addresses": ["10.77.0.9"]}}, "already"),
+    ("member", {"draft": SHOP, "kind": "node", "name": "n4", "value": {"addresses": ["10.77.0"]}}, "10.77.0"),
+    ("member", {"draft": SHOP, "kind": "quorum", "name": "n1"}, "no vote holder n1"),
     ("check", {"draft": {}}, "no cluster.yaml"),
     ("edit", {"source": "a: [", "path": ["a"], "value": "b"}, "cluster.yaml:1"),
     ("edit", {"source": "a: b", "path": [], "value": "b"}, "cannot change"),

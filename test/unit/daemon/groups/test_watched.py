@@ -7,7 +7,7 @@ import pytest
 
 from sundog.config.load import examine
 from sundog.config.model import Cluster
-from sundog.core.ledger.events import Identified, ResourceIll, ResourceWell, Restarted, Tick
+from sundog.core.ledger.events import Activated, Identified, ResourceIll, ResourceWell, Restarted, Tick
 from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.daemon.groups.track import ACTIVATING, ACTIVE, IDLE, Track
 from sundog.daemon.groups.watched import Found, Watched
@@ -59,7 +59,8 @@ class World:
         self.watched = Watched(loop, "n1", execution, lambda: self.ledger, self.happened.append, self.tell)
         self.track = self.execution.tracks["web"]
 
-    def tell(self, code: str, severity: str, text: str, group: str = "") -> None:
+    def tell(self, code: str, severity: str, text: str, group: str = "", more: Any = None) -> None:
+        self.more = more
         self.journal.append((code, text))
 
     def phase(self, phase: str, event: Any = None) -> None:
@@ -210,3 +211,12 @@ def test_a_monitor_that_the_configuration_has_no_more_makes_nothing_ill(world: W
     world.track.follow(replace(world.track.group, monitors=()))
     world.phase(ACTIVE)
     assert world.happened[1:] == [ResourceWell("web", "db")]
+
+
+def test_the_first_good_answer_after_a_start_is_told_once(world: World) -> None:
+    world.phase(ACTIVE, Activated("web", 4, True))
+    for name, state in (("db", "good"), ("page", "unknown"), ("page", "good"), ("page", "good")):
+        world.loop.now += 1
+        world.found(name, state)
+    assert world.journal == [("GROUP-ANSWERS", "group web answers on n1")]
+    assert world.more == {"steps": {"monitor page": [3.0, 0.0]}}

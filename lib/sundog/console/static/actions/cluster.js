@@ -81,10 +81,11 @@ export function allow(cluster) {
     .map(([, label]) => label).join("; ") || "–";
   return {
     fields: [{ name: "user", label: t("User"), required: true, clean: (text) => text.trim() },
-      { name: "what", label: t("Right"), value: "--read", options: [...rights, ...groups] }, flagField("remove", t("Take this right away"))],
-    command: ({ user, what, remove }) => ["allow", user || "USER", what, remove && "--remove"],
+      { name: "what", label: t("Right"), value: "--read", options: [...rights, ...groups, ["", t("Only show the rights")]] },
+      flagField("remove", t("Take this right away"))],
+    command: ({ user, what, remove }) => ["allow", user || "USER", what, what && remove && "--remove"],
     run: ({ user, what, remove }) => ask(cluster.name, "allow",
-      { user, remove, ...what.startsWith("--") ? { rights: [what.slice(2)] } : { groups: [what] } }),
+      { user, remove, ...what.startsWith("--") ? { rights: [what.slice(2)] } : { groups: what ? [what] : [] } }),
     result: (answer) => Object.entries(answer.hosts).map(([host, one]) =>
       banner(one.error ? "bad" : "good", `${host}: ${said(one.error) || t("Rights now: {text}", { text: held(one.rights) })}`)),
   };

@@ -41,16 +41,18 @@ async function putInForce(cluster, op, words) {
   return answer;
 }
 
-function change(cluster, op, words, base, { command, done, ...action }) {
+/** `command` gets "--yes" if the change interrupts service. */
+export function change(cluster, op, words, base, { command, done, warnings = [], ...action }) {
   let forecast;
   ask(cluster.name, "diff", words).then((answer) => { forecast = answer; });
   const overtaken = () => forecast.diff.version !== base;
   act(cluster, {
     ...action,
     preview: () => answered(forecast, (answer) => overtaken()
-      ? banner("bad", t("Configuration {n} was applied while you were editing.", { n: answer.diff.version })) : consequences(answer)),
+      ? banner("bad", t("Configuration {n} was applied while you were editing.", { n: answer.diff.version }))
+      : [warnings.map((text) => banner("warn", said(text))), consequences(answer)]),
     ready: () => Boolean(forecast?.ok && !forecast.diff.refusal && !overtaken()),
-    command: () => [command, forecast?.diff?.interrupts && "--yes"],
+    command: () => command(forecast?.diff?.interrupts && "--yes"),
     async run() {
       const answer = await putInForce(cluster, op, { ...words, base_version: base, stop: forecast.diff.interrupts, check: true });
       if (answer.ok) done?.(answer.version);
@@ -65,12 +67,12 @@ export function applyDraft(cluster, draft) {
   const sent = draft.files;
   const { [MAIN]: source, ...files } = sent;
   change(cluster, "apply", { source, files }, draft.version, { title: t("Apply the configuration"), confirm: t("Apply"),
-    command: ["apply", MAIN], done: (version) => draft.applied(sent, version) });
+    command: (yes) => ["apply", MAIN, yes], done: (version) => draft.applied(sent, version) });
 }
 
 export function versions(cluster) {
   const rollBack = (version, base) => change(cluster, "rollback", { version }, base,
-    { title: t("Roll back to configuration {n}", { n: version }), confirm: t("Roll back"), command: ["rollback", version] });
+    { title: t("Roll back to configuration {n}", { n: version }), confirm: t("Roll back"), command: (yes) => ["rollback", version, yes] });
   return card(t("Versions"), null, answered(query(cluster, "versions"), (answer) =>
     table(t("Versions"), [t("Version"), t("Time"), t("Change"), t("Actions")], [...answer.versions].reverse().map((one) =>
       row(one.version, one.version, h("time", clock(one.time)), said(one.change), one.version === answer.version

@@ -10,6 +10,7 @@ import { outcome } from "../views/what-if.js";
 import { act, flagField } from "./dialog.js";
 import { forecasts, progress } from "./groups.js";
 import { forAWhile } from "./maintenance.js";
+import { removeMember } from "./members.js";
 
 function drain(cluster, node) {
   const there = Object.keys(cluster.status.groups).filter((name) => hostOf(cluster.status.groups[name]) === node);
@@ -65,7 +66,8 @@ export function hostButtons(cluster, node) {
     may(cluster, "manage") && !maintenanceOf(status, `node ${node}`) && button(t("Drain"), () => drain(cluster, node)),
     may(cluster, "configure") && [
       status.fence?.[node] && [button(t("Test fence devices"), () => testFence(cluster, node)), button(t("Fence"), () => fence(cluster, node))],
-      status.nodes[node].state !== "up" && button(t("Confirm it is off"), () => confirmOff(cluster, node))],
+      status.nodes[node].state !== "up" && button(t("Confirm it is off"), () => confirmOff(cluster, node)),
+      button(t("Remove"), () => removeMember(cluster, "node", node))],
     h("a", { href: `${link(cluster, "what-if")}?fail=${encodeURIComponent(node)}` }, t("What if it fails?")),
   ];
 }

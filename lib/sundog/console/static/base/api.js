@@ -1,36 +1,34 @@
 // The web API: the session, the clusters as the event stream tells them, and operations.
 import { redraw } from "./dom.js";
 import { t } from "./language.js";
+import { hangUp, listen } from "./stream.js";
 
 const RECONNECT_MS = 2000;
-// The console sends an event at least every five seconds.
-const SILENCE_MS = 15000;
+// The console speaks every 5 s. A host without power, or a lost VPN, closes no connection.
+const SILENT_MS = 15000;
 
 /** `user` stays when a session has `ended`, so that the page and its forms stay too. */
 export const session = { user: null, csrf: "", rights: {}, ended: false, logins: ["password"] };
-export const live = { clusters: new Map(), loaded: false, connected: true };
-let stream, retry, silence;
+export const live = { clusters: new Map(), loaded: false, connected: true, heardAt: 0, version: "" };
+export const isCurrent = () => live.connected && !session.ended;
+let retry;
+// By the wall clock, as timers stand still while a laptop sleeps.
+let dueAt = Infinity;
+setInterval(() => Date.now() > dueAt && !session.ended && lose(), 1000);
 
 // Only the first request after a key or a click counts as use, so that a page left open lets its session end.
 let used = true;
 for (const type of ["keydown", "pointerdown"]) addEventListener(type, () => { used = true; }, true);
 // The user may have logged in again in another tab.
 addEventListener("focus", () => session.ended && connect());
-// A browser opens six connections to a host for all its tabs, so a hidden tab gives up its stream.
-document.addEventListener("visibilitychange", () => {
-  hangUp();
-  if (document.hidden || !session.user) return;
-  expectWithin(RECONNECT_MS);
-  connect();
-});
 
-/** Never throws: every failure is {ok: false, error, remedy}. */
-export async function call(method, path, body) {
+/** Never throws: every failure is {ok: false, error, remedy}, with `lost` if no answer came. */
+export async function call(method, path, body, signal) {
   const { csrf } = session;
   const headers = { "Content-Type": "application/json", "X-CSRF-Token": csrf, ...!used && { "X-Background": "1" } };
   used = false;
   try {
-    const response = await fetch(`/api/v1/${path}`, { method, headers, body: JSON.stringify(body) });
+    const response = await fetch(`api/v1/${path}`, { method, headers, signal, body: JSON.stringify(body) });
     const answer = await response.json();
     if (response.status === 403 && answer.error?.includes("X-CSRF-Token")) reconnect();
     if (response.status === 401 && csrf === session.csrf) {
@@ -40,7 +38,7 @@ export async function call(method, path, body) {
     }
     return { ok: response.ok, ...answer };
   } catch {
-    return { ok: false, error: t("The console does not answer."), remedy: "svcs -x sundog/console" };
+    return { ok: false, lost: true, error: t("The console does not answer."), remedy: "svcs -x sundog/console" };
   } finally {
     redraw();
   }
@@ -63,47 +61,39 @@ export async function logOut() {
 
 /** Takes up the session that the browser has, if it has one. */
 export async function connect() {
-  const answer = await call("GET", "session");
-  live.connected = answer.ok || session.ended;
+  const answer = await call("GET", "session", undefined, AbortSignal.timeout(SILENT_MS));
   if (answer.ok) begin(answer);
-  else if (!session.ended) reconnect();
+  else if (!session.ended) lose();
 }
 
 function reconnect() {
-  clearTimeout(retry);
-  retry = setTimeout(connect, RECONNECT_MS);
+  retry ??= setTimeout(() => { retry = null; connect(); }, RECONNECT_MS);
+}
+
+function lose() {
+  hangUp();
+  [live.connected, dueAt] = [false, Infinity];
+  reconnect();
+  redraw();
 }
 
 function begin({ user, csrf, rights }) {
   // Another user must not see what was fetched for the last one.
   if (session.user && session.user !== user) return location.reload();
   Object.assign(session, { user, csrf, rights, ended: false });
-  hangUp();
-  if (document.hidden) return;
-  expectWithin(SILENCE_MS);
-  stream = new EventSource("/api/v1/events");
-  stream.addEventListener("cluster", (event) => take(JSON.parse(event.data)));
-  for (const name of ["cluster", "alive"]) stream.addEventListener(name, () => expectWithin(SILENCE_MS));
-  stream.addEventListener("ended", () => { stream.close(); connect(); });
-  stream.onopen = () => { live.connected = true; setTimeout(() => { live.loaded = true; redraw(); }, RECONNECT_MS); };
-  stream.onerror = lost;
+  dueAt = Date.now() + SILENT_MS;
+  listen(csrf, hear);
 }
 
-/** A host without power closes no connection, and EventSource has no time-out. */
-function expectWithin(ms) {
-  clearTimeout(silence);
-  silence = setTimeout(lost, ms);
-}
-
-function hangUp() {
-  clearTimeout(silence);
-  stream?.close();
-}
-
-function lost() {
-  hangUp();
-  live.connected = false;
-  reconnect();
+function hear({ type, data, csrf }) {
+  // Somebody has logged in anew in another tab.
+  if (csrf !== session.csrf) return reconnect();
+  if (type === "error") return lose();
+  if (type === "ended") { hangUp(); return connect(); }
+  Object.assign(live, { connected: true, heardAt: Date.now() / 1000 });
+  dueAt = Date.now() + SILENT_MS;
+  if (type === "cluster") return take(JSON.parse(data));
+  Object.assign(live, { loaded: true, version: JSON.parse(data).version });
   redraw();
 }
 

@@ -17,7 +17,7 @@ export function preferredLanguage() {
 }
 
 export async function setLanguage(code) {
-  catalogue = new Map(code === "en" ? [] : Object.entries(await (await fetch(`/language/${code}.json`)).json()));
+  catalogue = new Map(code === "en" ? [] : Object.entries(await (await fetch(`language/${code}.json`)).json()));
   const literal = (key) => key.replace(PLACE, "").length;
   templates = [...catalogue.keys()].filter((key) => key.includes("{"))
     .sort((a, b) => literal(b) - literal(a)).map((key) => [pattern(key), key]);
@@ -62,9 +62,13 @@ export function duration(seconds) {
   return t("{n} ms", { n: Number((seconds * 1000).toFixed(seconds < 0.01 ? 1 : 0)) });
 }
 
-/** Seconds since 1970 or an ISO text, in the browser's time zone: 2026-03-01 12:03:10. */
+export const BROWSER_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
+export const timeZone = () => localStorage.zone === "UTC" ? "UTC" : BROWSER_ZONE;
+
+/** Seconds since 1970 or an ISO text, in the chosen time zone: 2026-03-01 12:03:10. */
 export function clock(instant) {
   const at = new Date(typeof instant === "number" ? instant * 1000 : instant);
   if (!instant || isNaN(at)) return "–";
-  return new Date(at - at.getTimezoneOffset() * 60000).toISOString().slice(0, 19).replace("T", " ");
+  const behind = timeZone() === "UTC" ? 0 : at.getTimezoneOffset();
+  return new Date(at - behind * 60000).toISOString().slice(0, 19).replace("T", " ");
 }

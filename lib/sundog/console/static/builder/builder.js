@@ -1,6 +1,7 @@
 // The builder: cluster.yaml as a form and as text side by side, with its problems and its difference.
 import { applyDraft, differenceLines, versions } from "../actions/configuration.js";
 import { h } from "../base/dom.js";
+import { download } from "../base/files.js";
 import { said, t } from "../base/language.js";
 import { answered, banner, button, card, commandLine, refusal, select, state } from "../base/widgets.js";
 import { MAIN, draftOf } from "./draft.js";
@@ -68,7 +69,9 @@ export function builder(cluster) {
       h("div", h("strong", t("Configuration {n} was applied while you were editing.", { n: version })),
         h("p", t("Your draft is kept. Merge the other changes into it before you apply it."))),
       button(t("Merge"), () => draft.merge())),
-    h("div.pair", card(t("Form"), null, h("div.form", form(draft))),
+    h("div.pair", card(t("Form"),
+      button(t("Save the schema"), () => download("cluster.schema.json", JSON.stringify(draft.schema)), { title: "sundog schema" }),
+      h("div.form", form(draft))),
       card(t("Text"), select({ "aria-label": t("File"), value: draft.shown, onchange: (event) => { draft.shown = event.target.value; } },
         draft.fileNames()), editor(draft))),
     h("div.pair", card(t("Checks"), commandLine("check", MAIN), problems(draft)),

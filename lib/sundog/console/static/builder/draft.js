@@ -1,6 +1,7 @@
 // A configuration that is being edited. Its text is the only truth; the server reads it and makes the form's edits.
 import { ask, call, session } from "../base/api.js";
 import { redraw } from "../base/dom.js";
+import { download, fromBase64, toBase64 } from "../base/files.js";
 
 export const MAIN = "cluster.yaml";
 const TYPING_MS = 300;
@@ -170,7 +171,7 @@ class Draft {
     this.enqueue(async () => {
       for (const upload of uploads.sort((a, b) => isMain(b) - isMain(a))) {
         const name = this.fileNames().find((known) => known.endsWith(`/${upload.name}`)) ?? upload.name;
-        const content = await base64(upload);
+        const content = await toBase64(upload);
         const { files } = await this.insist(() => builder("import", { name, content }));
         this.set({ ...this.files, ...files });
         await this.check();
@@ -182,7 +183,7 @@ class Draft {
     this.enqueue(async () => {
       if (Object.keys(this.files).length === 1) return download(MAIN, this.files[MAIN]);
       const { content } = await this.insist(() => builder("export", { draft: this.files }));
-      download(`${this.name || "cluster"}.tar`, Uint8Array.from(atob(content), (letter) => letter.charCodeAt(0)));
+      download(`${this.name || "cluster"}.tar`, fromBase64(content));
     });
   }
 
@@ -191,21 +192,9 @@ class Draft {
   }
 }
 
-function base64(upload) {
-  return new Promise((resolve, reject) => {
-    const reader = new FileReader();
-    reader.onload = () => resolve(reader.result.split(",")[1] ?? "");
-    reader.onerror = () => reject(reader.error);
-    reader.readAsDataURL(upload);
-  });
-}
-
-function download(name, content) {
-  const href = URL.createObjectURL(new Blob([content]));
-  Object.assign(document.createElement("a"), { href, download: name }).click();
-  URL.revokeObjectURL(href);
-}
+/** The storage also has the drafts that were not opened since the page was loaded. */
+export const hasDrafts = () => Object.keys(sessionStorage).some((key) => key.startsWith(`draft ${session.user} `));
 
 addEventListener("beforeunload", (event) => {
-  if (sessionStorage.length && [...drafts.values()].some((draft) => draft.changed)) event.preventDefault();
+  if (hasDrafts()) event.preventDefault();
 });

@@ -1,5 +1,5 @@
 // All clusters and single hosts on one page, the worst first.
-import { live } from "../base/api.js";
+import { isCurrent, live } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { said, t } from "../base/language.js";
 import { link } from "../base/route.js";
@@ -37,7 +37,7 @@ function summary(cluster) {
       h("div.rest", h("div.dots", Object.keys(status.nodes ?? {}).map((name) => {
         const label = `${name}: ${said(hostState(status, name))}`;
         return h("span.state", { class: toneOf(hostState(status, name)), role: "img", "aria-label": label, title: label });
-      })), problems.length ? problemList(cluster, problems, 3) : h("p.muted", t("Nothing needs attention."))),
+      })), problems.length ? problemList(cluster, problems, 3) : isCurrent() && h("p.muted", t("Nothing needs attention."))),
     ] : h("p.whole", h("strong", t("This cluster does not answer.")), h("br"), said(cluster.error)));
 }
 

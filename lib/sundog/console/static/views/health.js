@@ -1,5 +1,5 @@
 // What a status means: the state of a group or host in one word, and what is wrong with a cluster.
-import { live } from "../base/api.js";
+import { isCurrent, live } from "../base/api.js";
 import { said, t } from "../base/language.js";
 import { toneOf } from "../base/widgets.js";
 
@@ -10,6 +10,7 @@ const known = new WeakMap();
 export const byTone = (a, b) => TONES.indexOf(a) - TONES.indexOf(b);
 export const hostOf = (group) => group.state === "offline" ? null : group.owner;
 export const maintenanceOf = (status, what) => status.maintenance?.find((one) => one.what === what && !one.factor);
+export const voteAnswers = (holder) => /^(answers|stands by:|votes in place)/.test(holder.state);
 const findings = (group) => Object.entries({ ...group.watch, ...group.monitors });
 
 export function groupState(status, group) {
@@ -78,7 +79,7 @@ export function health(cluster) {
     const problems = cluster.status ? [...problemsOf(cluster.status)].sort((a, b) => byTone(a.tone, b.tone)) : [];
     known.set(cluster, { problems, word: wordFor(cluster, problems) });
   }
-  return known.get(cluster);
+  return isCurrent() ? known.get(cluster) : { ...known.get(cluster), word: "unknown" };
 }
 
 export function worstFirst() {

@@ -2,6 +2,7 @@
 import { allow, balance, preflight, rehearse, sendEvent, start, stop, testAlert } from "../actions/cluster.js";
 import { act, history } from "../actions/dialog.js";
 import { stretch, suspend } from "../actions/maintenance.js";
+import { checkHost, collect } from "../actions/support.js";
 import { may } from "../base/api.js";
 import { h } from "../base/dom.js";
 import { clock, said, t } from "../base/language.js";
@@ -17,9 +18,11 @@ function tasks(cluster) {
       line(t("Suspend"), t("What runs keeps running. Nothing is moved, restarted or started."), () => suspend(cluster)),
       line(t("Stretch time-outs"), t("Slow hosts are tolerated, and failures are noticed later."), () => stretch(cluster)),
       task(t("Stop the cluster"), t("Every group stops, and stays off over reboots."), stop),
-      task(t("Start the cluster"), t("The groups of a stopped cluster start again."), start))),
+      task(t("Start the cluster"), t("The groups of a stopped cluster start again."), start),
+      may(cluster, "configure") && task(t("Collect logs"), t("Saves a host's logs and configuration for support, without passwords and keys."), collect))),
     card(t("Readiness"), null, h("ul.tasks",
       task(t("Preflight"), t("Every standby checks that it could start its groups."), preflight),
+      may(cluster, "configure") && task(t("Check a host"), t("Says what a host lacks. Nothing is changed."), checkHost),
       task(t("Rehearse"), t("Simulated faults show how long each group would be away."), rehearse),
       task(t("Balance"), t("Groups move one by one until the load is even."), balance),
       may(cluster, "configure") && task(t("Allow a user"), t("Gives an account a right on every host."), allow))));

@@ -6,7 +6,7 @@ import { said, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { state, toneOf } from "../base/widgets.js";
-import { groupState, hostOf, hostState } from "./health.js";
+import { groupState, hostOf, hostState, voteAnswers } from "./health.js";
 
 const ICONS = {
   node: "M3 4h18v7H3zM3 13h18v7H3zM6.5 7.5h1M6.5 16.5h1",
@@ -82,7 +82,7 @@ function votes(cluster) {
   const quorum = may(cluster, "read") && cluster.status.mode !== "single" && query(cluster, "quorum")?.quorum;
   if (!quorum) return null;
   const holders = Object.entries(quorum.holders);
-  const answers = ([, one]) => /^(answers|stands by:|votes in place)/.test(one.state);
+  const answers = ([, one]) => voteAnswers(one);
   const drawn = holders.length > 7 ? holders.filter((one) => one[1].kind !== "node" || !answers(one)) : holders;
   return h("div.votes", h("div", h("h3", t("Votes")), h("span.muted", t("{n} of {all} answer, {needed} needed",
     { n: holders.filter(answers).length, all: holders.length, needed: quorum.majority[0] ?? "–" }))),

@@ -18,6 +18,7 @@ function bars(move, earlier) {
     h("ul.bars", move.phases.map((phase) => [line("li", said(phase.text), bar(phase), phase.took_s),
       phase.steps.map((step) => line("li.step", said(step.text), bar(step, phase.kind), step.took_s))]),
     line("li.total", t("In all"), move.phases.map((phase) => bar(phase)), length(move))),
+    move.to && move.phases.at(-1).kind !== "first answer" && h("p.note", t("No first answer is recorded. The group's monitors measure it.")),
     earlier.length > 0 && [h("h3", t("Earlier moves")), h("ul.bars", earlier.map((one) =>
       line("li", `${clock(one.begin)} ${way(one)}`, one.phases.map((phase) => bar(phase)), length(one))))],
   ];
