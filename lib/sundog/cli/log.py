@@ -20,8 +20,8 @@ def time_option(context: click.Context, option: click.Parameter, value: str) -> 
 
 
 @click.command(epilog=EXITS)
-@click.option("-n", "--lines", type=click.IntRange(0, 100000), default=20, show_default=True,
-              help="How many of the last entries.")
+@click.option("-n", "--lines", type=click.IntRange(0, 100000),
+              help="How many of the last entries.  [default: 20; with --since, up to 10000]")
 @click.option("-f", "--follow", is_flag=True, help="Go on with new entries, until control-C.")
 @click.option("--advice", is_flag=True, help="Add what to do about a line, where anything is to be done.")
 @click.option("--group", "groups", multiple=True, metavar="GROUP", shell_complete=names.groups,
@@ -42,9 +42,9 @@ def time_option(context: click.Context, option: click.Parameter, value: str) -> 
 @click.argument("text", required=False)
 @json_option
 @pass_session
-def command(session: Session, lines: int, follow: bool, advice: bool, groups: Sequence[str], nodes: Sequence[str],
-            codes: Sequence[str], severity: str, since: str, until: str, files: Sequence[str], hosts: Sequence[str],
-            grep: str, local: bool, say: Optional[str], text: Optional[str]) -> None:
+def command(session: Session, lines: Optional[int], follow: bool, advice: bool, groups: Sequence[str],
+            nodes: Sequence[str], codes: Sequence[str], severity: str, since: str, until: str, files: Sequence[str],
+            hosts: Sequence[str], grep: str, local: bool, say: Optional[str], text: Optional[str]) -> None:
     """Show the journals of all hosts, merged by time, or write TEXT into the journal.
 
     Each line is time (UTC), severity, code, [the host that wrote it], group and node, text. It can be read while this
@@ -68,6 +68,8 @@ def command(session: Session, lines: int, follow: bool, advice: bool, groups: Se
         raise click.UsageError("--follow follows the coordinators, and --file reads a file")
     if local and hosts:
         raise click.UsageError("give --local or --host, not both")
+    if lines is None:
+        lines = entries.MOST_LINES if since else 20
     choice = Choice(tuple(groups), tuple(nodes), tuple(code.upper() for code in codes), (severity or "").lower(),
                     since, until, grep, tuple(hosts))
     source = journals.of_this_host if local else journals.of_cluster

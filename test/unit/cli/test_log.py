@@ -86,3 +86,8 @@ def test_a_script_writes_a_line_of_its_own(coordinator, sundog):    # noqa: F811
     assert code == 0 and out == f"{coordinator.by}: backup begins\n" and coordinator.by
     assert coordinator.asked == [{"op": "note", "text": "backup begins", "severity": "warning", "group": "web"}]
     assert sundog("log", "--say", "x", "--code", "Y")[0] == 2
+
+
+def test_since_shows_the_whole_span_and_not_only_its_end(journal, sundog):    # noqa: F811
+    journal.write_text("".join(json.dumps(entry(f"13:00:{second:02}")) + "\n" for second in range(30)))
+    assert [len(sundog("log", *words)[1].splitlines()) for words in ((), ("--since", "2026-12-21T13:00Z"))] == [20, 30]
