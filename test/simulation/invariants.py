@@ -13,7 +13,8 @@ I10 where the fence is required, no group is taken from a boot that is not known
     an operator's word, or followed by a later boot of the same host
 I11 a new leader waits for every lease that an earlier one can have granted
 I12 a node gives its ledger up for another only when nothing is active there
-M1  what is suspended neither starts nor is sent elsewhere, and nothing starts on a drained node
+M1  what is suspended neither starts nor is sent elsewhere, and nothing starts on a drained node,
+    except a group that returns to a partner whose stop was given up there
 """
 from typing import TYPE_CHECKING, Dict, Iterable, List, Optional, Sequence, Set, Tuple
 
@@ -23,7 +24,7 @@ from simulation.hardware.lanes import Line
 from simulation.hardware.storage import Partition, Pool
 from simulation.script import Script
 from sundog.config.model import Timing
-from sundog.core.ledger import effects, frames
+from sundog.core.ledger import effects, frames, whys
 from sundog.core.ledger.effects import Permit, Stored
 from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import LEGAL, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
@@ -290,12 +291,19 @@ class Invariants:
                     self.fail("I6", f"{node} goes back from {member.boot_id} to {later.boot_id}, an earlier boot")
         self.world.chosen(before, after)
 
+    def _rejoins(self, name: str, entry: GroupEntry, ledger: Ledger) -> bool:
+        group = self.world.cluster.groups.get(name)
+        return group is not None and whys.by_drain(entry.why) and any(
+            other in group.rules.together and one.owner == entry.owner and one.why.startswith(whys.kept(""))
+            for other, one in ledger.groups.items())
+
     def _maintained(self, before: Ledger, after: Ledger) -> None:
         """M1."""
         for name, entry in after.groups.items() if before.upkeep else ():
             old = before.groups.get(name, GroupEntry())
             starts = entry.epoch != old.epoch
-            if starts and after.upkeep.get(f"node {entry.owner}") == before.upkeep.get(f"node {entry.owner}", 0):
+            if starts and after.upkeep.get(f"node {entry.owner}") == before.upkeep.get(f"node {entry.owner}", 0) \
+                    and not self._rejoins(name, entry, after):
                 self.fail("M1", f"{name} starts on {entry.owner}, which is drained")
             why = held(before.upkeep, name)
             if why is None or held(after.upkeep, name) is None:

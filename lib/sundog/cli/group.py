@@ -148,30 +148,15 @@ def accept(session: Session, group: str) -> None:
 @click.argument("group", shell_complete=names.groups)
 @waiting
 def restart(session: Session, group: str, wait: bool, timeout: float) -> None:
-    """Take GROUP offline, and bring it online again, on the same node if that can be. The stop is always waited for.
+    """Take GROUP offline, and bring it online again, on the same node if that can be.
+
+    Groups that run after it restart too. A group that could not start again, such as a suspended one, is not stopped.
 
     \b
     Example:
       sundog group restart web
     """
-    session.facts["group"] = group
-    with session.control.open(op="watch") as lines:
-        before = session.control.status()["groups"].get(group)
-        if before is None or before["state"] != "online":
-            raise Failed(f"{group} is {before['state']}" if before else f"there is no group {group}",
-                         "see 'sundog status'")
-        ask(session, "offline", group, "", False)
-        try:
-            end = wait_for(session, Aim("offline", group, "", before), lines, time.monotonic() + timeout)
-        except (KeyboardInterrupt, TimedOut) as cause:
-            raise (TimedOut if isinstance(cause, TimedOut) else Failed)(
-                f"{group} is still stopping, and will stay offline", f"sundog group online {group}") from None
-    if not end.ok:
-        raise Failed(end.text, end.remedy)
-    try:
-        carry_out(session, "online", group, before["owner"], timeout if wait else None)
-    except Refused:
-        carry_out(session, "online", group, "", timeout if wait else None)
+    carry_out(session, "restart", group, "", timeout if wait else None)
 
 
 @command.command(epilog=EXITS)

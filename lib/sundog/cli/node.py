@@ -6,8 +6,8 @@ from typing import Set, Tuple
 import click
 
 from sundog.cli.apply import put_in_force
-from sundog.cli.group import waiting
-from sundog.cli.parts import maintenance, names, show
+from sundog.cli.group import goes_on, waiting
+from sundog.cli.parts import maintenance, names, previews, show
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.cli.quorum import brought, read
 from sundog.config.edit import CannotEdit, with_node, without_node
@@ -102,8 +102,9 @@ def remove(session: Session, name: str) -> None:
 @maintenance.reason
 @click.option("--for", "for_s", default="", metavar="DURATION", callback=maintenance.lasting,
               help="When it ends by itself; without it, with 'sundog node resume'.")
+@click.option("-n", "--dry-run", is_flag=True, help="Only say which group would go where, and which would stay.")
 @waiting
-def drain(session: Session, name: str, reason: str, for_s: int, wait: bool, timeout: float) -> None:
+def drain(session: Session, name: str, reason: str, for_s: int, dry_run: bool, wait: bool, timeout: float) -> None:
     """Empty the host NAME, and keep it empty over reboots until 'sundog node resume'.
 
     Its groups move in an orderly way, one after the other, the largest last. What no other host takes, or somebody
@@ -114,7 +115,11 @@ def drain(session: Session, name: str, reason: str, for_s: int, wait: bool, time
       sundog node drain n1 --reason patching
       sundog node drain n1 --reason patching --for 4h --no-wait
     """
-    maintenance.drain(session, name, reason, for_s, timeout if wait else None)
+    if dry_run:
+        previews.show_drain(session, name)
+        return
+    with goes_on(f"the drain of {name}"):
+        maintenance.drain(session, name, reason, for_s, timeout if wait else None)
 
 
 @command.command(epilog=EXITS)

@@ -108,7 +108,7 @@ OPERATIONS: Dict[str, Operation] = {
         "by": ABSENT}, '`"text": TEXT`, as it is in the journal of this node now', by_group=True),
     "request": Operation(COMMAND, MANAGE, {"request": TEXT, "group": TEXT, "node": ABSENT, "by": ABSENT},
                          '`"text": TEXT`. Requests: online, offline, move, offline-anyway, move-anyway, clear, accept, '
-                         'stop-cluster, stop-cluster-anyway, start-cluster', by_group=True),
+                         'restart, stop-cluster, stop-cluster-anyway, start-cluster', by_group=True),
     "maintain": Operation(COMMAND, MANAGE, {
         "request": Word(allowed=("suspend", "resume")), "group": ABSENT, "node": ABSENT, "reason": ABSENT, "by": ABSENT,
         "for_s": Word("number", 0), "fail_over": Word("flag", False)},
@@ -133,6 +133,7 @@ OPERATIONS: Dict[str, Operation] = {
     "preview": Operation(COMMAND, READ, {
         "group": TEXT, "request": Word(default="move", allowed=("move", "online", "offline")), "node": ABSENT},
         '`"preview": {…}`: what would stop and start, how long by experience, what could hold it up', by_group=True),
+    "preview-drain": Operation(COMMAND, READ, {"node": TEXT}, '`"previews": [{…}]`: of its groups, in order'),
     "obstacles": Operation(COMMAND, READ, {"group": TEXT}, '`"obstacles": [TEXT]`: who would hold up its stop here'),
     "preflight": Operation(COMMAND, MANAGE, {"groups": Word("list", ()), "node": ABSENT, "here": Word("flag", False)},
                            '`"preflight": [{"group", "node", "state", "problems"}]`'),

@@ -16,7 +16,7 @@ ZONE_ADMINISTRATION = "solaris.zone.manage"
 #: The console's account: the only one besides root that may name the user for whom it asks.
 CONSOLE_USER = "sundogui"
 #: The operation `request` hands any word to the leader, also "apply" and "fence": those not listed take CONFIGURE.
-GROUP_REQUESTS = ("online", "offline", "move", "clear")
+GROUP_REQUESTS = ("online", "offline", "move", "restart", "clear")
 #: A forced stop that fails may reset the host, with the groups of others on it.
 CLUSTER_REQUESTS = ("offline-anyway", "move-anyway", "accept", "stop-cluster", "stop-cluster-anyway", "start-cluster")
 LONGEST_NAME = 200
@@ -103,7 +103,7 @@ def check(user: str, rights: Rights, name: str, words: Mapping[str, Any]) -> Non
 def check_others(user: str, rights: Rights, words: Mapping[str, Any], groups: Mapping[str, Any]) -> None:
     """Raises Denied if the request would also stop or move groups that are not the user's."""
     request = words["request"]
-    stops, moves = request == "offline", request == "move" or request == "online" and words["node"]
+    stops, moves = request in ("offline", "restart"), request == "move" or request == "online" and words["node"]
     touched = [words["group"]] if (stops or moves) and words["group"] in groups else []
     for name in touched:
         rules = groups[name].rules

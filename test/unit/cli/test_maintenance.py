@@ -60,6 +60,18 @@ def test_draining_tells_what_stays_and_why(
     assert code == 1 and "no other host has web (n2: no pool tank)" in err and "sundog group offline GROUP" in err
 
 
+@pytest.mark.parametrize("what, said", [("group web", "it is suspended"), ("group mail", "it waits for a group")])
+def test_draining_does_not_wait_for_a_group_that_fits_elsewhere_but_may_not_go(
+        coordinator: Coordinator, sundog: Sundog, monkeypatch: pytest.MonkeyPatch,  # noqa: F811
+        what: str, said: str) -> None:
+    monkeypatch.setattr("sundog.cli.parts.maintenance.QUIET_S", 0.0)
+    coordinator.status = status(web=group(), db=group(why="its stop was given up: a shell"))
+    coordinator.status["maintenance"] = [{"what": what, "done": "suspended"}]
+    coordinator.explained["candidates"] += [{"node": "n2", "verdict": "fits"}]
+    code, _, err = sundog("node", "drain", "n1", "--reason", "patching", "--timeout", "30s")
+    assert code == 1 and f"web ({said}" in err
+
+
 def test_every_status_tells_of_it(coordinator: Coordinator, sundog: Sundog) -> None:  # noqa: F811
     coordinator.status = status(web=group())
     coordinator.status["maintenance"] = [

@@ -5,7 +5,9 @@ from typing import Any, Callable, Dict, List, Mapping, Set, Tuple
 import click
 
 from sundog.cli.parts.durations import seconds
+from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import Failed, Session, TimedOut, json_option, pass_session
+from sundog.cli.parts.show import age
 from sundog.control.client import Refused
 from sundog.core.ledger.whys import kept
 
@@ -70,8 +72,9 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
         return
     begin = quiet_since = time.monotonic()
     left = before = moving(session.control.status(), node, there)
-    with session.control.open(op="watch") as lines:
+    with session.control.open(op="watch") as lines, Progress() as progress:
         while left:
+            progress.step(f"yet to move: {', '.join(left)}")
             now = time.monotonic()
             if now >= begin + timeout:
                 raise TimedOut(f"not yet online elsewhere: {', '.join(left)}; they go on moving",
@@ -88,7 +91,8 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
             if left != before:
                 before, quiet_since = left, time.monotonic()
     took = time.monotonic() - begin
-    session.say(f"{node} is empty, after {took:.1f} s, and stays so until 'sundog node resume {node}'",
+    end = f"for {age(for_s)}" if for_s else f"until 'sundog node resume {node}'"
+    session.say(f"{node} is empty, after {took:.1f} s, and stays so {end}",
                 {"ok": True, "text": text, "node": node, "elapsed_s": round(took, 3)})
 
 
@@ -107,11 +111,19 @@ def moving(status: Mapping[str, Any], node: str, there: Set[str]) -> Dict[str, T
 def staying(session: Session, node: str, left: Mapping[str, Tuple[str, str]]) -> List[str]:
     """Why each of them stays; none while one may go yet."""
     stays = []
+    status = session.control.status()
+    suspended = {one["what"] for one in status.get("maintenance") or () if one["done"] == "suspended"}
+    # Partners stay with a group that is in use, though other hosts would take them.
+    in_use = any(why.startswith(kept("")) for _, why in left.values())
     for name, (state, why) in left.items():
+        if state == "online" and suspended & {"the cluster", f"group {name}"}:
+            stays.append(f"{name} (it is suspended)")
+            continue
         others = [one for one in session.control.explain(name)["candidates"] if one["node"] != node]
-        may_go = not why.startswith(kept("")) and any(one["verdict"] in ("fits", "chosen") for one in others)
-        if may_go or state not in ("online", "offline"):
+        fits = any(one["verdict"] in ("fits", "chosen") for one in others)
+        if (fits and not (in_use and state == "online")) or state not in ("online", "offline"):
             return []
         elsewhere = "; ".join(f"{one['node']}: {one['verdict']}" for one in others) or "it has no other node"
+        elsewhere = "it waits for a group that is in use" if fits else elsewhere
         stays.append(f"{name} ({why if why.startswith(kept('')) else elsewhere})")
     return stays

@@ -4,6 +4,8 @@ from typing import Any, List, Mapping, Optional, Tuple
 
 #: Of a group that was to stop and has not (core.whys.kept); who holds it up comes after that.
 GIVEN_UP = "its stop was given up: "
+#: As core.whys.RESTARTS.
+RESTARTS = "an operator restarts it"
 
 Entry = Mapping[str, Any]               # a group in the status; see docs/reference/control.md
 
@@ -11,7 +13,7 @@ Entry = Mapping[str, Any]               # a group in the status; see docs/refere
 @dataclass(frozen=True)
 class Aim:
     """What was asked for. `before` is the group's entry from before the request."""
-    request: str                        # online | offline | move
+    request: str                        # online | offline | move | restart
     group: str
     node: str                           # empty: wherever the cluster places it
     before: Entry
@@ -35,7 +37,7 @@ def judge(aim: Aim, now: Optional[Entry]) -> Optional[End]:
         return None
     if now["state"] == "stop-failed":
         return End(False, f"{aim.group} could not be stopped on {now['owner']}: {now['why']}")
-    if aim.request != "offline" and now["wanted"] == "offline":
+    if aim.request != "offline" and now["wanted"] == "offline" and not now["why"].startswith(RESTARTS):
         return End(False, f"{aim.group} was taken offline meanwhile: {now['why']}")
     if aim.request == "offline" and now["wanted"] == "online" and aim.before["wanted"] == "offline":
         return End(False, f"{aim.group} was asked for meanwhile: {now['why']}")
@@ -56,7 +58,8 @@ def unmoved(aim: Aim, now: Optional[Entry]) -> Optional[End]:
             or not now["why"].startswith(GIVEN_UP):
         return None
     # Whoever asks for it on another node moves it.
-    verb, node = "offline" if aim.request == "offline" else "move", f" --node {aim.node}" if aim.node else ""
+    verb = "offline" if aim.request in ("offline", "restart") else "move"
+    node = f" --node {aim.node}" if aim.node else ""
     return End(False, f"{aim.group} stays online on {now['owner']}: {now['why'][len(GIVEN_UP):]}",
                f"see to that, or: sundog group {verb} {aim.group}{node} --anyway")
 
@@ -66,6 +69,8 @@ def reached(aim: Aim, now: Entry) -> bool:
         return bool(now["state"] == "offline" and now["wanted"] in ("offline", "stopped"))
     if not now["state"] == now["wanted"] == "online":
         return False
+    if aim.request == "restart":
+        return bool(now["epoch"] > aim.before["epoch"])
     if aim.node:
         return bool(now["owner"] == aim.node)
     return aim.request == "online" or bool(now["owner"] != aim.before["owner"])

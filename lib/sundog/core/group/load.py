@@ -13,7 +13,9 @@ _SLACK = 1e-4
 
 
 def reserved(entry: GroupEntry) -> Optional[str]:
-    """The node that keeps room for a group on its way."""
+    """The node that keeps room for a group on its way, or in a restart."""
+    if entry.restarter:
+        return entry.owner
     on_its_way = entry.state == STOPPING or (entry.state == OFFLINE and not entry.why.startswith(whys.NOWHERE))
     return entry.target if on_its_way and entry.wanted == ONLINE else None
 
@@ -53,7 +55,7 @@ class Load:
         for failure in entry.failures:
             if failure.node in self.failures:
                 self.failures[failure.node] += sign
-        if entry.state == OFFLINE and entry.target is None:
+        if entry.state == OFFLINE and entry.target is None and not entry.restarter:
             return
         for node in {None if entry.state == OFFLINE else entry.owner, reserved(entry)}:
             if node is None or node not in self.on:
@@ -152,4 +154,4 @@ class Load:
 
     def leaves(self, name: str, node: str) -> bool:
         entry = self.entries[name]
-        return entry.state == STOPPING and entry.owner == node and entry.target != node
+        return entry.state == STOPPING and entry.owner == node and entry.target != node and not entry.restarter

@@ -21,6 +21,10 @@ class Holdups:
             pause_s = min(2 * before_s, _LONGEST_S) if in_a_row else first_s
             self._pauses[group] = now + pause_s, pause_s
 
+    def forget(self, groups: Iterable[str]) -> None:
+        for group in groups:
+            self._pauses.pop(group, None)
+
     def is_over(self, now: float, group: str) -> bool:
         """Has a pause ended of late, so that the next is in a row with it?"""
         until, pause_s = self._pauses.get(group, (now, 0.0))

@@ -31,7 +31,7 @@ from sundog.core.ledger.frames import Ask, Refused, Told
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, STOPPING, Ledger, Member
 from sundog.core.ledger.upkeep import suspended
 from sundog.core.member import join, takeover
-from sundog.core.place import manual, stops
+from sundog.core.place import manual, restarts, stops
 from sundog.core.vote import arbiter, electorate, voters
 
 #: A node not heard for this part of L gets no group, and a new leader waits for these beats before it places any.
@@ -79,6 +79,7 @@ def make(view: View, ledger: Ledger, asks: Mapping[str, Tuple[str, Ask]], learne
         nodes = nodes_seen(view, draft.ledger)
     if draft.confirmed:
         fencing.follow(view, draft)
+    draft.ledger = restarts.followed(view.cluster.groups, ledger, draft.ledger)
     draft.ledger = whole.followed(view.cluster, draft.ledger)
     draft.ledger = detaching.followed(draft.ledger)
     retiming.follow(view, draft, ledger, present.agreed, away)
@@ -139,6 +140,7 @@ def _carry_out(view: View, draft: Draft, ask: Ask, nodes: placement.Nodes,
         draft.vacated.update(ask.node.split(","))
         return requests.Outcome(draft.ledger, True, "")
     if ask.op in upkeep.OPS:
+        upkeep.try_again(ask, view, draft.ledger)
         return upkeep.carry_out(ask, view.cluster, draft.ledger, nodes)
     if ask.op in retiming.OPS:
         return retiming.carry_out(ask, view.cluster, draft.ledger)

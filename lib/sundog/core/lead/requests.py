@@ -8,6 +8,7 @@ from sundog.core.ledger import formats, whys
 from sundog.core.ledger.findings import Findings, as_text
 from sundog.core.ledger.frames import Ask
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
+from sundog.core.place import restarts
 from sundog.core.vote import electorate, voters
 
 #: With the first the group goes on if somebody uses it, with the second it stops all the same.
@@ -53,6 +54,8 @@ def carry_out(ask: Ask, ledger: Ledger, group: Optional[Group], nodes: placement
         return answered(ask, ledger, Findings(placement.place(group, nodes, ledger).verdicts))
     if ask.op == "online":
         return _online(ask, ledger, group, entry, nodes)
+    if ask.op == "restart":
+        return _restart(ledger, group, entry, nodes)
     if ask.op in _MOVE:
         return _move(ask, ledger, group, entry, nodes)
     if ask.op in _LEAVE:
@@ -62,7 +65,7 @@ def carry_out(ask: Ask, ledger: Ledger, group: Optional[Group], nodes: placement
     if ask.op == "accept":
         return _accept(ask, ledger, entry)
     return Outcome(ledger, False, f"{ask.op} is no request",
-                   "online, offline, move, clear, accept, explain, quorum or apply")
+                   "online, offline, move, restart, clear, accept, explain, quorum or apply")
 
 
 def _apply(ask: Ask, ledger: Ledger, present: electorate.Present) -> Outcome:
@@ -139,17 +142,42 @@ def still_active(groups: Iterable[str], ledger: Ledger) -> Optional[Outcome]:
 
 
 def _offline(ask: Ask, ledger: Ledger, entry: GroupEntry) -> Outcome:
+    """`digest`: the node that restarts the group for a change. An earlier leader ignores that."""
     gentle = ask.op == _OFFLINE[0]
     new = replace(moves.stop(entry, whys.OFFLINE_BY_OPERATOR, None, gentle), wanted=OFFLINE, target=None)
     if not gentle:
         new = replace(new, gentle=False)
     if entry.state == OFFLINE and entry.wanted != OFFLINE:
         new = replace(new, why=whys.OFFLINE_BY_OPERATOR)
+    if ask.digest and ledger.format >= formats.SECOND:
+        new = restarts.begun(entry, ask.digest) if entry.wanted == ONLINE or entry.restarter else entry
+    elif entry.restarter:
+        new = replace(new, restarter="", why=new.why.replace(whys.RESTARTS, whys.OFFLINE_BY_OPERATOR))
     where = "is offline" if entry.state == OFFLINE else f"is stopping on {entry.owner}"
     return Outcome(_with(ledger, ask.group, entry, new), True, f"group {ask.group} {where}")
 
 
+def _restart(ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes) -> Outcome:
+    name = group.name
+    if ledger.format < formats.SECOND:
+        return Outcome(ledger, False, "not every host has shown yet that its version of Sundog knows of restarts",
+                       f"sundog group offline {name}, then online")
+    if entry.state != ONLINE:
+        return Outcome(ledger, False, f"group {name} is {entry.state}: {entry.why}", f"sundog group online {name}")
+    later = placement.place(group, nodes, ledger.with_group(name, restarts.due(entry)))
+    if later.node is None:
+        return Outcome(ledger, False, f"group {name} would not start again: {later.reasons}", f"sundog explain {name}")
+    if later.node != entry.owner and group.rules.together:
+        return Outcome(ledger, False, f"group {name} would not start again on {entry.owner}, and its partners would "
+                       "have to move", f"sundog group move {name}")
+    return Outcome(ledger.with_group(name, restarts.begun(entry, restarts.LEADER)), True,
+                   f"group {name} restarts on {later.node}")
+
+
 def _online(ask: Ask, ledger: Ledger, group: Group, entry: GroupEntry, nodes: placement.Nodes) -> Outcome:
+    """`digest`: the node whose restart this ends."""
+    if ask.digest and ledger.format >= formats.SECOND and not entry.restarter:
+        return Outcome(ledger, True, f"group {ask.group} is {entry.state}: {entry.why}")    # a later request counts
     if ask.node and entry.state in (STARTING, ONLINE) and ask.node != entry.owner:
         return _move(ask, ledger, group, entry, nodes)
     if ask.node and ask.node != entry.owner or entry.state == OFFLINE and ask.node:

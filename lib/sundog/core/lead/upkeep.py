@@ -4,7 +4,7 @@ A suspension takes nothing from what keeps two owners apart: owners are deposed,
 leader from stopping or placing a group, so whatever it is, and however long, no group runs twice.
 """
 from dataclasses import replace
-from typing import Dict, List, Mapping
+from typing import Callable, Dict, List, Mapping
 
 from sundog.config.model import Cluster
 from sundog.core.group import moves, placement
@@ -25,20 +25,29 @@ _LONGEST = 100                          # characters of a reason
 
 def carry_out(ask: Ask, cluster: Cluster, ledger: Ledger, nodes: placement.Nodes) -> Outcome:
     name = key(ask.group, ask.node)
+    is_part = ask.group in cluster.parts
+    unknown = (ask.node and ask.node not in cluster.nodes) \
+        or (ask.group and not is_part and ask.group not in cluster.groups)
+    if unknown and name not in ledger.upkeep:
+        return Outcome(ledger, False, f"there is no {name}", "sundog status lists groups and nodes")
     if ask.op == RESUME:
         return _resume(ask, name, ledger)
     if ledger.format < formats.SECOND:
         return Outcome(ledger, False, *TOO_EARLY)
-    is_part = ask.group in cluster.parts
-    if (ask.node and ask.node not in cluster.nodes) or (ask.group and not is_part and ask.group not in cluster.groups):
-        return Outcome(ledger, False, f"there is no {name}", "sundog status lists groups and nodes")
-    busy = [] if ask.node or is_part else _on_their_way(ask.group, cluster, ledger, nodes)
+    busy = [] if ask.node or is_part or unknown else _on_their_way(ask.group, cluster, ledger, nodes)
     if busy:
         return Outcome(ledger, False, f"{', '.join(busy)}: on its way, and would stay down",
                        "try again when it is online; or 'sundog group offline' it first")
-    new = _said(ask.voters)
+    new, old = _said(ask.voters), ledger.upkeep.get(name)
+    replaced = f"; this replaces: {old}" if old is not None and str(old) != str(new) else ""
     return Outcome(replace(ledger, upkeep={**ledger.upkeep, name: new}), True,
-                   f"{subject(name)} is {done(name)}: {new}")
+                   f"{subject(name)} is {done(name)}: {new}{replaced}")
+
+
+def try_again(ask: Ask, view: View, ledger: Ledger) -> None:
+    """A drain does not wait out the pause of a group that was in use at an earlier attempt."""
+    if ask.op == SUSPEND:
+        view.holdups.forget(name for name, entry in ledger.groups.items() if entry.owner == ask.node)
 
 
 def words(upkeep: Upkeep) -> "tuple[str, ...]":
@@ -54,10 +63,14 @@ def _said(said: "tuple[str, ...]") -> Upkeep:
 def _resume(ask: Ask, name: str, ledger: Ledger) -> Outcome:
     """`digest`: the end that has passed; another one that was set since does not end with it."""
     old = ledger.upkeep.get(name)
-    if old is None or (ask.digest and ask.digest != str(old.until)):
-        return Outcome(ledger, True, f"{subject(name)} is not in maintenance")
     left = {one: entry for one, entry in ledger.upkeep.items() if one != name}
-    return Outcome(replace(ledger, upkeep=left), True, f"{subject(name)} is in service again")
+    # The operator must not leave in the belief that all is protected again.
+    around = (CLUSTER, key(ask.group.partition(".")[0]))
+    others = [subject(one) for one in sorted(left) if name == CLUSTER or one in around]
+    still = shortened(f"; still in maintenance: {', '.join(others)}") if others else ""
+    if old is None or (ask.digest and ask.digest != str(old.until)):
+        return Outcome(ledger, True, f"{subject(name)} is not in maintenance{still}")
+    return Outcome(replace(ledger, upkeep=left), True, f"{subject(name)} is in service again{still}")
 
 
 def followed(cluster: Cluster, ledger: Ledger) -> Ledger:
@@ -76,7 +89,7 @@ def _on_their_way(group: str, cluster: Cluster, ledger: Ledger, nodes: placement
         entry = ledger.groups.get(name, GroupEntry())
         starts = entry.state == OFFLINE and held(ledger.upkeep, name) is None \
             and (nodes.awaited or placement.place(cluster.groups[name], nodes, ledger).node is not None)
-        if entry.wanted == ONLINE and (entry.state in (STARTING, STOPPING) or starts):
+        if entry.restarter or (entry.wanted == ONLINE and (entry.state in (STARTING, STOPPING) or starts)):
             found.append(name)
     return found
 
@@ -108,11 +121,19 @@ def empty(view: View, draft: Draft, nodes: placement.Nodes) -> None:
         if any(entry.why == why and entry.state != ONLINE and entry.wanted == ONLINE
                for entry in draft.ledger.groups.values()):
             continue
-        here = [group for name, group in view.cluster.groups.items()
-                if draft.entry(name).owner == node and draft.entry(name).state == ONLINE
-                and suspended(draft.ledger.upkeep, name) is None and not view.holdups.waits(view.now, name)]
-        for group in placement.smallest_first(here, node, view.cluster):
-            target = placement.place(group, nodes, draft.ledger).node
-            if target is not None:
-                draft.put(group.name, moves.stop(draft.entry(group.name), why, target, True))
-                break
+        draft.ledger = next_leaves(view.cluster, nodes, draft.ledger, node, why,
+                                   lambda name: view.holdups.waits(view.now, name))
+
+
+def next_leaves(cluster: Cluster, nodes: placement.Nodes, ledger: Ledger, node: str, why: str,
+                in_use: Callable[[str], bool]) -> Ledger:
+    """The ledger in which one more group leaves the drained node; the same one if none can."""
+    here = [cluster.groups[name] for name, entry in ledger.groups.items()
+            if entry.owner == node and entry.state == ONLINE and name in cluster.groups
+            and suspended(ledger.upkeep, name) is None
+            and not any(map(in_use, (name, *cluster.groups[name].rules.together)))]
+    for group in placement.smallest_first(here, node, cluster):
+        target = placement.place(group, nodes, ledger).node
+        if target is not None:
+            return ledger.with_group(group.name, moves.stop(ledger.groups[group.name], why, target, True))
+    return ledger

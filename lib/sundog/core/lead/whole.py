@@ -47,7 +47,7 @@ def followed(cluster: Cluster, ledger: Ledger) -> Ledger:
 def _stopped(entry: GroupEntry, gentle: bool = False) -> GroupEntry:
     new = replace(moves.stop(entry, whys.CLUSTER_STOPPED, None, gentle), wanted=STOPPED, target=None)
     new = new if gentle else replace(new, gentle=False)
-    return replace(new, why=whys.CLUSTER_STOPPED) if entry.state == OFFLINE else new
+    return replace(new, why=whys.CLUSTER_STOPPED) if entry.state == OFFLINE or entry.restarter else new
 
 
 def _stop(cluster: Cluster, ledger: Ledger, gentle: bool) -> Outcome:
@@ -55,7 +55,7 @@ def _stop(cluster: Cluster, ledger: Ledger, gentle: bool) -> Outcome:
     stopping: List[str] = []
     for name in sorted({*cluster.groups, *ledger.groups}):
         entry = ledger.groups.get(name, GroupEntry())
-        due = entry.wanted == ONLINE or (entry.gentle and not gentle)
+        due = entry.wanted == ONLINE or entry.restarter or (entry.gentle and not gentle)
         if due and (name in cluster.groups or entry.state != OFFLINE):
             ledger = ledger.with_group(name, _stopped(entry, gentle))
             stopping += [] if entry.state == OFFLINE else [f"{name} on {entry.owner}"]

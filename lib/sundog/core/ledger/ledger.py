@@ -69,6 +69,8 @@ class GroupEntry:
     # A configuration was applied in this run or wait. It then displaces no group, and is due back only at `homes`.
     reconfigured: bool = field(default=False, metadata=formats.IN_SECOND)
     homes: Tuple[str, ...] = field(default=(), metadata=formats.IN_SECOND)
+    # Wanted offline for a restart only: who starts it again (place/restarts.py).
+    restarter: str = field(default="", metadata=formats.IN_SECOND)
 
     def is_with(self, node: str, boot_id: str) -> bool:
         """Does the ledger have it with this boot of the node?"""
@@ -155,6 +157,8 @@ class Ledger:
                 entry = replace(entry, waits_for=())
             if entry.reconfigured and (entry.state == OFFLINE) != (was == OFFLINE):
                 entry = replace(entry, reconfigured=False, homes=())
+            if entry.restarter and entry.wanted != OFFLINE:
+                entry = replace(entry, restarter="")
             groups[name] = entry
         return replace(self, groups=groups)
 

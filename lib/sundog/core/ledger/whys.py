@@ -8,6 +8,7 @@ _DRAINED = "an operator drained "
 SUSPENDED = "it is suspended: "
 REMOVED = "it is not in the configuration"
 OFFLINE_BY_OPERATOR = "an operator took it offline"
+RESTARTS = "an operator restarts it"
 CLUSTER_STOPPED = "the cluster was stopped; 'sundog cluster start' starts it"
 BY_HAND = "it starts by hand only: 'sundog group online'"
 STOPS_BEFORE = "it goes offline with "
@@ -35,6 +36,10 @@ def drained(node: str, reason: str) -> str:
     return f"{_DRAINED}{node}: {reason}"
 
 
+def by_drain(why: str) -> bool:
+    return why.startswith(_DRAINED)
+
+
 def moves(node: str) -> str:
     return f"{_MOVES}{node}"
 
@@ -58,7 +63,7 @@ def leaves(why: str) -> bool:
 
 def wanted_off(why: str) -> bool:
     """Is a group off because somebody wants it to be?"""
-    return why.startswith((OFFLINE_BY_OPERATOR, CLUSTER_STOPPED, REMOVED, BY_HAND, STOPS_BEFORE))
+    return why.startswith((OFFLINE_BY_OPERATOR, RESTARTS, CLUSTER_STOPPED, REMOVED, BY_HAND, STOPS_BEFORE))
 
 
 def by_operator(why: str) -> bool:
@@ -119,7 +124,7 @@ def of_start(entry: GroupEntry, node: str) -> str:
         return "first start"
     if why.startswith((NOWHERE, STOPS_BEFORE)):
         return f"{node} can run it now"
-    if why.startswith((OFFLINE_BY_OPERATOR, ASKED_FOR)):
+    if why.startswith((OFFLINE_BY_OPERATOR, RESTARTS, ASKED_FOR)):
         return f"{_THERE}{node}" if entry.target == node else ASKED_FOR
     if why.startswith(_MOVES):
         return f"{_MOVED}{entry.owner}"

@@ -10,6 +10,7 @@ from sundog.core.group import moves, objections
 from sundog.core.ledger import whys
 from sundog.core.ledger.ledger import NEW, ONLINE, STARTING, STOPPING, GroupEntry, Ledger
 from sundog.core.ledger.upkeep import suspended
+from sundog.core.place import restarts
 
 
 def taken_along(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Ledger:
@@ -28,6 +29,8 @@ def taken_along(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> 
             if other in rules.together and entry.target not in (None, old.owner):
                 why = entry.why if whys.by_operator(entry.why) else whys.follows(name)
                 new = moves.stop(old, why, entry.target, entry.gentle)
+            elif other in rules.before and entry.restarter:
+                new = restarts.begun(old, restarts.LEADER)
             elif other in rules.before and (entry.wanted != ONLINE or entry.why.startswith(whys.STOPS_BEFORE)):
                 new = moves.stop(old, f"{whys.STOPS_BEFORE}{name}", None, entry.gentle)
             elif other in rules.before and whys.leaves(entry.why) and old.owner == entry.owner:

@@ -5,9 +5,11 @@ from typing import Collection, Iterator, List, Mapping, NamedTuple, Optional
 
 from sundog.config.diff import Diff
 from sundog.config.model import Cluster, Group
-from sundog.core.ledger.ledger import OFFLINE, GroupEntry, Ledger
-from sundog.core.ledger.upkeep import drained
-from sundog.core.place.forecast import settled
+from sundog.core.group.objections import Nodes
+from sundog.core.lead import failback, upkeep, whole
+from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
+from sundog.core.place import restarts
+from sundog.core.place.forecast import played
 from sundog.incident.experience import Times
 
 STOP, RESTART, MOVE, EXTEND, START, KEEP = ACTIONS = "stop", "restart", "move", "extend", "start", "keep"
@@ -51,12 +53,14 @@ def impacts(old: Cluster, new: Cluster, change: Diff, ledger: Ledger, extended: 
     waiting = dependents(old, ledger, stopped)
     displaced = [name for name, group in new.groups.items() if owner(ledger, name) not in (None, *group.nodes)
                  and (name in stopped or owner(ledger, name) in change.going)]
-    freed = {name: GroupEntry() for name in (*displaced, *change.removed, *change.added)}
-    freed.update((name, replace(ledger.groups[name], failures=(), holds=new.groups[name].holds))
-                 for name in change.changed if name in ledger.groups and not owner(ledger, name))
-    down = {name: "it is down or drained" for name in new.nodes if name not in ledger.members
-            or not ledger.members[name].joined or drained(ledger.upkeep, name)}
-    later = settled(new, replace(ledger, groups={**ledger.groups, **freed}), down)
+    freed = {name: GroupEntry(wanted=whole.wanted(ledger), reconfigured=True) for name in change.added}
+    entries = failback.reconfigured(old, ledger).groups
+    freed.update((name, restarts.due(entries[name])) for name in (*displaced, *stopped, *waiting)
+                 if entries[name].wanted == ONLINE)
+    freed.update((name, replace(freed.get(name, entries[name]), failures=(), holds=new.groups[name].holds))
+                 for name in change.changed if name in entries and name not in extended)
+    unchanged, _ = played(old, _nodes(old, ledger), ledger)
+    later, reasons = played(new, _nodes(new, ledger), replace(ledger, groups={**entries, **freed}))
 
     def impact(name: str) -> Impact:
         node, to, took = owner(ledger, name), owner(later, name), times.get(name, Times())
@@ -69,13 +73,25 @@ def impacts(old: Cluster, new: Cluster, change: Diff, ledger: Ledger, extended: 
             return Impact(name, MOVE if to else STOP, node, to, f"{node} is no longer among its nodes", took.away_s)
         if name in stopped or name in waiting:
             why = why if name in stopped else "it runs after a group that stops"
-            return Impact(name, RESTART, node, node, why, took.away_s)
-        if why and to and not node:
-            return Impact(name, START, None, to, why, took.start_s)
+            if to == node:
+                return Impact(name, RESTART, node, node, why, took.away_s)
+            why += f"; it cannot start on {node} again" if to else f"; {later.groups[name].why}"
+            return Impact(name, MOVE if to else STOP, node, to, why, took.away_s if to else took.stop_s)
+        if entries.get(name, NEW).state == ONLINE and to != node == owner(unchanged, name):
+            return Impact(name, MOVE if to else STOP, node, to, reasons[name].partition("; ")[0],
+                          took.away_s if to else took.stop_s)
+        if to and not node and (why or not owner(unchanged, name)):
+            return Impact(name, START, None, to, why or f"{to} can run it now", took.start_s)
         return Impact(name, EXTEND if name in extended else KEEP, node, node, why)
 
     found = (one for one in map(impact, {**old.groups, **new.groups}) if one.why)
     return sorted(found, key=lambda one: ACTIONS.index(one.action))
+
+
+def _nodes(cluster: Cluster, ledger: Ledger) -> Nodes:
+    down = {name: "it is not in the cluster now" for name in cluster.nodes
+            if name not in ledger.members or not ledger.members[name].joined}
+    return Nodes({**down, **upkeep.away(ledger, cluster.nodes)}, held=upkeep.keeps(ledger, cluster.groups))
 
 
 def altered(old: Cluster, new: Cluster, group: Group) -> List[str]:

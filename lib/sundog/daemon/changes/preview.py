@@ -1,21 +1,32 @@
-"""What a request for a group would do: what stops, how long by experience, and what could hold it up."""
+"""What a request for a group, or a drain, would do: what stops, how long by experience, and what could hold it up."""
+import asyncio
+from dataclasses import replace
 from graphlib import TopologicalSorter
-from typing import Any, Dict, List, Optional
+from typing import Any, Collection, Dict, List, Optional, Tuple
 
-from sundog.config.model import Group
-from sundog.core.group.placement import nodes_by_ledger
-from sundog.core.lead import requests
+from sundog.config.model import Cluster, Group
+from sundog.core.group.load import Load
+from sundog.core.group.placement import Nodes, nodes_by_ledger, place
+from sundog.core.lead import requests, upkeep
 from sundog.core.ledger.frames import Ask
+from sundog.core.ledger.ledger import Ledger
+from sundog.core.ledger.upkeep import suspended
 from sundog.core.place.forecast import played
+from sundog.core.place.stops import taken_along
 from sundog.daemon.changes import past
 from sundog.daemon.changes.impact import owner
 from sundog.daemon.groups.attend import ANSWER_WITHIN_S, Attendant
 from sundog.daemon.loop import Daemon
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.incident.experience import Times
+
+Preview = Dict[str, Any]
+#: Asking who uses a group starts processes on its host.
+_AT_ONCE = 4
 
 
-async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Dict[str, Any]:
+async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Preview:
     """The leader's own rules are played on this node's ledger, with the leader's verdicts on the nodes."""
     verdicts = {one["node"]: one["verdict"] for one in (await daemon.explain(group.name))["candidates"]}
     cluster, ledger = daemon.settlement.cluster, daemon.node.ledger
@@ -25,24 +36,67 @@ async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Dict
     nodes = nodes_by_ledger(cluster, ledger, {name: {group.name: verdict} for name, verdict in verdicts.items()
                                               if not verdict.startswith(("chosen", "fits"))})
     outcome = requests.carry_out(Ask("", request, group.name, node), ledger, group, nodes)
+    asked = taken_along(cluster.groups, ledger, outcome.ledger)
     async with daemon.forecasting:
         before, after = await in_thread(daemon.loop, lambda: [played(cluster, nodes, one)[0]
-                                                              for one in (ledger, outcome.ledger)])
+                                                              for one in (ledger, asked)])
     target = owner(after, group.name) if outcome.ok else source
     refusal = None if outcome.ok else outcome.text
     if outcome.ok and target is None and request != "offline":
         refusal = after.groups[group.name].why
+    others = [name for name in cluster.groups if name != group.name and owner(before, name) != owner(after, name)]
+    stopping = [group.name, *others] if target != source else others
+    times, users = await past.times(daemon, [group.name, *others]), await _users(daemon, cluster, ledger, stopping)
+    return {**_way(group, source, target, times[group.name], users), "request": request, "refusal": refusal,
+            "others": [_way(cluster.groups[name], owner(ledger, name), owner(after, name), times[name], users)
+                       for name in others]}
+
+
+async def of_drain(daemon: Daemon, node: str, nodes: Nodes) -> List[Preview]:
+    """The node's groups in the order in which they would leave, then those that would stay."""
+    cluster, ledger = daemon.settlement.cluster, daemon.node.ledger
+    if node not in cluster.nodes:
+        raise SundogError(f"there is no node {node}", "sundog node list")
+    async with daemon.forecasting:
+        targets, stays = await in_thread(daemon.loop, lambda: drained(cluster, nodes, ledger, node))
+    times, users = await past.times(daemon, targets), await _users(daemon, cluster, ledger, targets)
+    return [_way(cluster.groups[name], node, target, times[name], users) for name, target in targets.items()] \
+        + [{**_way(cluster.groups[name], node, node, Times(), users), "refusal": why} for name, why in stays.items()]
+
+
+def drained(cluster: Cluster, nodes: Nodes, ledger: Ledger,
+            node: str) -> Tuple[Dict[str, Optional[str]], Dict[str, str]]:
+    """Where each group goes that leaves, and why each of the rest stays. Pure."""
+    nodes = replace(nodes, down={**nodes.down, node: "it is drained"}, load=Load(cluster))
+    here = [name for name in cluster.groups if owner(ledger, name) == node]
+    targets: Dict[str, Optional[str]] = {}
+    for _ in range(len(here) + 1):
+        ledger = played(cluster, nodes, ledger)[0]
+        targets.update((name, owner(ledger, name)) for name in here if owner(ledger, name) != node)
+        ledger = taken_along(cluster.groups, ledger,
+                             upkeep.next_leaves(cluster, nodes, ledger, node, "it is drained", lambda name: False))
+    return targets, {name: "it is suspended" if suspended(ledger.upkeep, name)
+                     else place(cluster.groups[name], nodes, ledger).reasons for name in here if name not in targets}
+
+
+def _way(group: Group, source: Optional[str], target: Optional[str], times: Times,
+         users: Dict[str, List[str]]) -> Preview:
     stops, starts = source not in (None, target), target not in (None, source)
     order = list(TopologicalSorter({one.name: one.needs for one in group.resources}).static_order())
-    times = (await past.times(daemon, [group.name]))[group.name]
-    return {"group": group.name, "request": request, "from": source, "to": target, "refusal": refusal,
+    return {"group": group.name, "from": source, "to": target, "refusal": None, "others": [],
             "stops": order[::-1] if stops else [], "starts": order if starts else [],
             "stop_s": times.stop_s if stops else None, "start_s": times.start_s if starts else None,
             "away_s": times.away_s if stops and starts else None, "samples": len(times.starts),
-            "others": [name for name in cluster.groups if name != group.name
-                       and (owner(before, name), before.groups[name].epoch)
-                       != (owner(after, name), after.groups[name].epoch)],
-            "obstacles": await _asked(daemon, group, source) if stops else []}
+            "obstacles": users[group.name] if stops else []}
+
+
+async def _users(daemon: Daemon, cluster: Cluster, ledger: Ledger, names: Collection[str]) -> Dict[str, List[str]]:
+    turns = asyncio.Semaphore(_AT_ONCE)
+
+    async def of(name: str) -> List[str]:
+        async with turns:
+            return await _asked(daemon, cluster.groups[name], owner(ledger, name))
+    return dict(zip(names, await asyncio.gather(*map(of, names))))
 
 
 async def obstacles(daemon: Daemon, group: Group) -> List[str]:

@@ -1,6 +1,7 @@
 """Takes groups offline for a change and brings them back where they ran, whether the change is accepted or not.
 
-The coordinator does this, so an operator's control-C or lost connection leaves no group offline.
+The coordinator does this, so an operator's control-C or lost connection leaves no group offline. If the
+coordinator dies, the leader starts them (core/place/restarts.py).
 """
 import asyncio
 from typing import Awaitable, Callable, Dict, Iterable, Optional, Sequence
@@ -31,7 +32,8 @@ class Restart:
 
     async def stop(self) -> None:
         """Raises SundogError where a group does not stop."""
-        failed = await self._ask_all(self._before, lambda name: self._daemon.request("offline", name)) \
+        daemon = self._daemon
+        failed = await self._ask_all(self._before, lambda name: daemon.request("offline", name, "", daemon.name)) \
             or await self._wait(self._before, _stopped)
         if failed:
             raise SundogError("nothing was applied: " + "; ".join(
@@ -58,16 +60,23 @@ class Restart:
 
     async def start(self, removed: Sequence[str] = ()) -> Dict[str, str]:
         """The groups that have not come back, and why."""
-        wanted = [name for name, entry in self._before.items() if entry.wanted == ONLINE and name not in removed]
+        wanted = [name for name, entry in self._before.items()
+                  if (entry.wanted == ONLINE or entry.restarter) and name not in removed]
         refused = await self._ask_all(wanted, self._online)
         return {**refused, **await self._wait([name for name in wanted if name not in refused], _started)}
 
     async def _online(self, name: str) -> None:
-        before = self._before[name]
-        try:
-            await self._daemon.request("online", name, before.target or before.owner or "")
-        except NotPermitted:
-            await self._daemon.request("online", name)
+        daemon, before = self._daemon, self._before[name]
+        node = before.target or before.owner or ""
+        while True:
+            try:
+                await daemon.request("online", name, node, daemon.name)
+                return
+            except NotPermitted:
+                # Nobody else ends this restart while this coordinator lives, so it waits for a leader.
+                if not node and daemon.node.leader is not None:
+                    raise
+                node = ""
 
     async def _ask_all(self, groups: Iterable[str], ask: Callable[[str], Awaitable[object]]) -> Dict[str, str]:
         """The refusals, by group."""

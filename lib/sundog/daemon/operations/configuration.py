@@ -114,11 +114,12 @@ def _to_stop(daemon: Daemon, new: Cluster, change: Diff, base: Optional[int]) ->
     settlement.must_be_based_on(base, new)
     settlement.must_be_possible(change, new)
     groups = impact.must_stop(change, ledger, settlement.extensible(change, new))
+    groups += impact.dependents(settlement.cluster, ledger, groups)
     for name in groups:
         if suspended(ledger.upkeep, name) is not None:
             raise ConfigProblem(f"group {name} is suspended, and the change would stop it",
                                 f"resume it, or first run 'sundog group offline {name}'")
-    return groups + impact.dependents(settlement.cluster, ledger, groups)
+    return groups
 
 
 HANDLERS = {"export": export, "versions": versions, "check": check_here, "diff": foretell, "apply": apply,

@@ -13,7 +13,7 @@ REHEARSED_WITHIN_S = 50.0
 
 async def foretell(call: Call, group: str, request: str, node: str) -> Answer:
     found, rights = await preview.preview(call.daemon, _group(call, group), request, node), call.caller.rights
-    others = [name for name in found["others"] if rights.read or name in rights.groups]
+    others = [one for one in found["others"] if rights.read or one["group"] in rights.groups]
     return {"ok": True, "preview": {**found, "others": others}}
 
 

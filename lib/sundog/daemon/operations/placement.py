@@ -6,6 +6,7 @@ from sundog.core.lead import requests, upkeep
 from sundog.core.ledger import formats
 from sundog.core.place import outage, whatif
 from sundog.core.vote import voters
+from sundog.daemon.changes import preview
 from sundog.daemon.operations import Answer, Call
 from sundog.errors import NotPermitted
 
@@ -23,6 +24,10 @@ async def balance(call: Call) -> Answer:
     async with daemon.forecasting:
         return {"ok": True,
                 "balance": await asyncio.to_thread(whatif.balanced, daemon.cluster, nodes, daemon.node.ledger)}
+
+
+async def preview_drain(call: Call, node: str) -> Answer:
+    return {"ok": True, "previews": await preview.of_drain(call.daemon, node, await _nodes(call))}
 
 
 async def _nodes(call: Call) -> Nodes:
@@ -50,4 +55,4 @@ async def _present(call: Call) -> outage.Present:
                           frozenset((node, peer, link) for node, peer, _, link in ways))
 
 
-HANDLERS = {"simulate": simulate, "balance": balance}
+HANDLERS = {"simulate": simulate, "balance": balance, "preview-drain": preview_drain}

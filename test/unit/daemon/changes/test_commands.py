@@ -158,6 +158,10 @@ def test_several_groups_and_patterns(play):
         assert (cluster.owner(), cluster.owner("web2")) == ("", "")
         assert (await ann.types("group", "online", "*", "--node", "n2"))[0] == 0
         assert (cluster.owner(), cluster.owner("web2")) == ("n2", "n2")
+        epoch = cluster.entry("n3").epoch
+        assert (await ann.reads("group", "restart", "web"))["owner"] == "n2" and cluster.entry("n3").epoch == epoch + 1
+        status, text = await ann.types("node", "drain", "n2", "--reason", "patching", "--dry-run")
+        assert status == 0 and "web2 would move from n2 to n1" in text and not cluster["n3"].run.node.ledger.upkeep
     play(176, scene)
 
 

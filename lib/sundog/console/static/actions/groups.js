@@ -17,13 +17,15 @@ export const experience = (seconds) => seconds == null ? t("Not measured yet") :
 function forecast({ preview }) {
   if (preview.refusal) return banner("warn", said(preview.refusal));
   const fact = (label, value) => h("div", h("dt", label), h("dd", value));
+  const obstacles = [preview, ...preview.others].flatMap((one) => one.obstacles);
   return h("dl.facts.forecast",
     preview.stops.length > 0 && fact(t("Stops on {node}", { node: preview.from }), preview.stops.join(" → ")),
     preview.starts.length > 0 && fact(t("Starts on {node}", { node: preview.to }), preview.starts.join(" → ")),
     preview.request === "move" ? fact(t("Time away"), experience(preview.away_s))
       : fact(t("Duration"), experience(preview.request === "online" ? preview.start_s : preview.stop_s)),
-    fact(t("Could hold it up"), preview.obstacles.length
-      ? preview.obstacles.map((text) => h("p", state(text, "warn"))) : t("Nothing is known.")));
+    preview.others.length > 0 && fact(t("Also affected"), preview.others.map((one) => one.group).join(", ")),
+    fact(t("Could hold it up"), obstacles.length
+      ? obstacles.map((text) => h("p", state(text, "warn"))) : t("Nothing is known.")));
 }
 
 const theRest = (names) => names.length > MOST_SHOWN && h("p.muted", t("and {n} more", { n: names.length - MOST_SHOWN }));
@@ -83,18 +85,15 @@ function restart(cluster, group) {
   const now = () => live.clusters.get(cluster.name).status.groups[group];
   act(cluster, {
     title: `${t("Restart")}: ${group}`, confirm: t("Restart"), danger: true,
-    text: t("Keep this page open: it asks for one step after the other."),
     preview: (_, present) => forecasts(present, [group], "offline"),
     command: () => ["group", "restart", group],
     async run() {
       const before = now();
-      const stop = await ask(cluster.name, "request", { request: "offline", group });
-      if (!stop.ok) return stop;
-      await comesAbout(cluster.name, [group], (one) => ["offline", "stop-failed"].includes(one.state)
+      const answer = await ask(cluster.name, "request", { request: "restart", group });
+      if (!answer.ok) return answer;
+      await comesAbout(cluster.name, [group], (one) => one.epoch > before.epoch || one.state === "stop-failed"
         || (one.why.startsWith("its stop was given up") && (one.why !== before.why || one.since !== before.since)));
-      if (now().state !== "offline") return { ok: false, error: now().why, remedy: `sundog explain ${group}` };
-      const start = await ask(cluster.name, "request", { request: "online", group, node: before.owner });
-      return start.ok ? start : ask(cluster.name, "request", { request: "online", group });
+      return now().epoch > before.epoch ? answer : { ok: false, error: now().why, remedy: `sundog explain ${group}` };
     },
     follow: (present) => progress(present, [group]),
   });

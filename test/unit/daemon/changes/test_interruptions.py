@@ -1,0 +1,110 @@
+"""Restarts and drains: groups come back whoever dies, and do what was foretold."""
+from dataclasses import replace
+
+import pytest
+
+from simulation.drawn.placed import with_rules
+from sundog.control.rights import Denied, Rights, check_others
+from sundog.core.group.objections import Nodes
+from sundog.core.lead import whole
+from sundog.core.ledger import events, whys
+from sundog.daemon.changes.preview import drained
+from unit.core.core_cell import CLUSTER
+from unit.core.test_upkeep import Site
+
+ONE = {"uses": {"cpu": 1}}
+
+
+class Shop(Site):
+    in_use = ()
+
+    def __init__(self, cpus=9, **groups):
+        self.cluster = with_rules(CLUSTER, groups, {"cpu": cpus})
+        super().__init__()
+        self.run(5.0)
+
+    def happen(self, name, event):
+        if isinstance(event, events.Deactivated) and event.group in self.in_use:
+            event = replace(event, ok=False, reason="a shell", kept=True)
+        return super().happen(name, event)
+
+
+@pytest.mark.parametrize("node, death", [
+    ("n1", Site.dies), ("n3", Site.dies), ("n3", lambda shop, node: shop.restart_daemon(node, {}))])
+def test_groups_come_back_when_the_coordinator_dies_that_stopped_them_for_a_change(node, death):
+    shop = Shop(db={"nodes": ["n2"]}, web={"after": ["db"]})
+    shop.ask("move", "web", "n2")
+    shop.ask("offline", "db", digest=node)
+    assert shop.run(5.0).owners == ["db offline n2", "web offline n2"]
+    assert not shop.ask("suspend")[0]
+    death(shop, node)
+    assert shop.run(5.0).owners == ["db online n2", "web online n2"]
+
+
+@pytest.mark.parametrize("words, why", [(("offline", "web"), whys.OFFLINE_BY_OPERATOR),
+                                        ((whole.STOP,), whys.CLUSTER_STOPPED)])
+def test_what_an_operator_stops_during_a_change_stays_offline(words, why):
+    shop = Shop(web={})
+    shop.ask("offline", "web", digest="n3")
+    shop.ask(*words)
+    shop.ask("online", "web", "n1", digest="n3")
+    assert (shop.dies("n3").entry().state, shop.entry().why) == ("offline", why)
+
+
+def test_a_group_keeps_its_room_during_a_restart():
+    shop = Shop(1, db={"nodes": ["n1"], **ONE}, web={"nodes": ["n1"], **ONE})
+    shop.ask("offline", "db", digest="n3")
+    shop.run(2.0).ask("online", "db", "n1", digest="n3")
+    shop.ask("restart", "db")
+    assert shop.run(2.0).owners == ["db online n1", "web offline None"] and shop.entry("db").epoch == 3
+
+
+@pytest.mark.parametrize("in_use, epochs", [((), [2, 3]), (("db",), [1, 3]), (("web",), [1, 2])])
+def test_one_request_restarts_a_group_and_its_dependents_where_they_ran(in_use, epochs):
+    shop = Shop(db={}, web={"after": ["db"]})
+    shop.ask("move", "web", "n3")
+    shop.in_use = in_use
+    assert shop.ask("restart", "db")[0]
+    assert shop.run(3.0).owners == ["db online n1", "web online n3"]
+    assert [shop.entry(name).epoch for name in ("db", "web")] == epochs
+    with pytest.raises(Denied, match="also stops web"):
+        check_others("ann", Rights(groups=frozenset({"db"})), {"request": "restart", "group": "db"},
+                     shop.cluster.groups)
+
+
+@pytest.mark.parametrize("what", [{}, {"group": "web"}, {"node": "n1"}])
+def test_a_group_that_could_not_start_again_is_not_restarted(what):
+    shop = Shop(web={"nodes": ["n1"]})
+    shop.ask("suspend", **what)
+    assert "would not start again" in shop.ask("restart", "web")[1] and not shop.stopped
+
+
+def test_a_drain_does_what_was_foretold():
+    shop = Shop(3, a=ONE, b={**ONE, "together": ["a"]}, c=ONE, d={"nodes": ["n1"]}, e={"nodes": ["n2"], **ONE})
+    targets, stays = drained(shop.cluster, Nodes(), shop.nodes["n2"].ledger, "n1")
+    assert list(targets.items()) == [("c", "n2"), ("a", "n3"), ("b", "n3")] and stays == {"d": "n1: it is drained"}
+    shop.ask("suspend", node="n1")
+    shop.run(4.0)
+    assert {name: shop.entry(name).owner for name in shop.stopped} == targets
+
+
+def test_a_drain_spares_the_partner_of_a_group_in_use_until_it_is_asked_for_again():
+    shop = Shop(db={}, web={"together": ["db"]})
+    shop.in_use = ("db",)
+    shop.ask("suspend", node="n1")
+    assert shop.run(5.0).owners == ["db online n1", "web online n1"] and shop.stopped.count("web") == 1
+    assert "partners would have to move" in shop.ask("restart", "web")[1]
+    shop.in_use = ()
+    shop.ask("suspend", node="n1")
+    assert shop.run(3.0).owners == ["db online n2", "web online n2"]
+
+
+def test_resume_refuses_a_mistyped_name_and_names_what_is_left():
+    shop = Shop(web={})
+    assert shop.ask("resume", node="n9") == (False, "there is no node n9")
+    shop.ask("suspend", node="n3")
+    shop.ask("suspend")
+    bobs = replace(shop.nodes["n2"].ledger.upkeep[""], by="bob")
+    assert shop.ask("suspend", entry=bobs)[1].endswith("this replaces: patching (ann on n1)")
+    assert shop.ask("resume", "web")[1].endswith("still in maintenance: the cluster")
+    assert shop.ask("resume")[1].endswith("still in maintenance: node n3")
