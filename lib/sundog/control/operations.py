@@ -126,6 +126,10 @@ OPERATIONS: Dict[str, Operation] = {
         "check": Word("flag", True)}, '`"diff": {…}`, as `sundog diff --json`, for the texts or a kept `version`'),
     "check": Operation(COMMAND, CONFIGURE, {"source": TEXT, "files": TEXTS},
                        '`"check": {"checked", "errors", "warnings"}`: could this host run what is new in it?'),
+    "check-host": Operation(COMMAND, CONFIGURE, {"node": ABSENT},
+                            '`"lacks": [TEXT], "warnings": [TEXT], "text": TEXT`: `sundog check --here` on that node'),
+    "collect": Operation(COMMAND, CONFIGURE, {"node": ABSENT, "anonymous": Word("flag", False), "by": ABSENT},
+                         '`"file": NAME, "content": BASE64, "missing": {PART: TEXT}`: `sundog collect` on that node'),
     "export": Operation(COMMAND, CONFIGURE, {"version": Word("number", 0), "here": Word("flag", False)},
                         '`"version": N, "source": TEXT, "files": {NAME: TEXT}`; `version` 0: the one in force'),
     "versions": Operation(COMMAND, READ, {}, '`"version": N, "versions": [{"version", "time", "change"}]`; `here` is '
