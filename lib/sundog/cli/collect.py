@@ -82,7 +82,8 @@ def gathered(session: Session, anonymous: bool) -> Tuple[str, Dict[str, str], Di
                 had[part] = had.get(part, "") + f"not to be had: {error}\n"
         progress.step("takes secrets out")
         clean = cleaner(anonymous, host)
-        return name, {part: clean(text) for part, text in had.items()}, missing
+        return name, {clean(part) if part.startswith("log/") else part: clean(text)
+                      for part, text in had.items()}, missing
 
 
 def parts(session: Session) -> List[Part]:
@@ -149,14 +150,21 @@ def cleaner(anonymous: bool, host: str) -> Callable[[str], str]:
     except OSError:
         source = ""
     secrets = hidden.secrets_in([*glob.glob(f"{ETC}/*"), *hidden.named_files(source)])
+    secrets += hidden.secrets_of_alerts(source)
     if not anonymous:
         return lambda text: hidden.without(text, secrets)
     from sundog.cli.check import read
     from sundog.trial.standins import StandIns
     standins = StandIns()
     cluster = read(path).cluster if source else None
+    if cluster is None and os.path.exists(path):
+        raise Failed(f"{path} cannot be read, so the names to replace are not known",
+                     "see 'sundog check', or collect without --anonymous")
     standins.learn("host", [host, *(cluster.nodes if cluster else ())])
     standins.learn("group", [*(cluster.groups if cluster else ())])
+    # SMF keeps the logs of groups that were removed.
+    standins.learn("group", [log.rpartition(":")[2].partition(".")[0]
+                             for log in sorted(glob.glob(f"{LOGS}/*sundog-group:*.log"))])
     standins.learn("domain", [os.uname().nodename.partition(".")[2], cluster.name if cluster else ""])
     return lambda text: standins.text(hidden.without(text, secrets))
 

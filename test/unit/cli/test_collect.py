@@ -22,6 +22,9 @@ from unit.two_nodes import TWO
     (r"start=/opt/db\ --password\ hunter2\ --port\ 1", r"start=/opt/db\ --password\ (removed) --port\ 1"),
     (r"--token\ \'two\ words\'\ x", r"--token\ (removed)\ x"),
     (r"-H\ \"Authorization:\ Bearer\ abc\"", r"-H\ \"Authorization:\ (removed)\""),
+    ("sqlplus -s ann/hunter2 @/x/y", "sqlplus -s ann/(removed) @/x/y"), ("secret_key: abc", "secret_key: (removed)"),
+    ("mysqladmin -u ann -phunter2 ping", "mysqladmin -u ann -p(removed) ping"),
+    ("ipmitool -U ann -P hunter2 mc", "ipmitool -U ann -P (removed) mc"),
     ("curl -u ann:hunter2 http://x/", "curl -u ann:(removed) http://x/"),
     (r"curl\ -u\ ann:hunter2\ http://x/", r"curl\ -u\ ann:(removed)\ http://x/"),
     ("-----BEGIN RSA PRIVATE KEY-----\nabc\n-----END RSA PRIVATE KEY-----\nnext", "(removed)\nnext")])
@@ -32,7 +35,7 @@ def test_a_secret_is_known_by_what_stands_before_it(text, told):
 @pytest.mark.parametrize("text", [
     "password_file: /etc/sundog/bmc", "secrets: {token: /etc/sundog/token}", "PASSWORD=$PW",
     "the password is wrong: try again",
-    "http://10.0.0.9:80/x", "--password-file /etc/x"])
+    "http://10.0.0.9:80/x", "--password-file /etc/x", "sqlplus / as sysdba", "mysqld --port 1"])
 def test_what_is_none_stays(text):
     assert hidden.without(text) == text
 
@@ -88,3 +91,24 @@ def test_the_archive_for_the_console_has_no_secret_either(host, monkeypatch):
     told = collect.for_download(str(host / "control"), anonymous=False)
     (host / told["file"]).write_bytes(base64.b64decode(told["content"]))
     assert "with (removed) and (removed)" in files(told["file"])["journal"] and "status.json" in told["missing"]
+
+
+def test_webhooks_and_files_of_several_lines_keep_their_secrets(host):
+    keys = ["A" * 43 + "=", "B" * 43 + "="]
+    (host / "ETC/key").write_text("\n".join(keys))
+    (host / "bmc").write_text('hun"ter2\nof the controller\n')
+    source = host / "ETC/cluster.yaml"
+    source.write_text(source.read_text() + "alerts:\n  chat: {type: webhook, url: https://chat.example/hooks/T0/x9}\n")
+    source.chmod(0o600)
+    clean = collect.cleaner(False, "n1")
+    assert clean(source.read_text()) == source.read_text().replace("/hooks/T0/x9", hidden.REMOVED)
+    assert json.loads(clean(json.dumps([*keys, 'hun"ter2']))) == [hidden.REMOVED] * 3
+
+
+def test_an_anonymous_archive_names_no_group_or_is_not_made(host, sundog):    # noqa: F811
+    (host / "LOGS/system-sundog-group:web.log").write_text("")
+    sundog("collect", "--output", "x.tar.gz", "--anonymous")
+    assert "log/system-sundog-group:group-1.log" in files("x.tar.gz")
+    (host / "ETC/cluster.yaml").write_text(TWO + "wrong: [")
+    code, _, err = sundog("collect", "--output", "y.tar.gz", "--anonymous")
+    assert code == 1 and "the names to replace are not known" in err and not (host / "y.tar.gz").exists()
