@@ -160,7 +160,7 @@ def restart(session: Session, group: str, wait: bool, timeout: float) -> None:
 
 
 @command.command(epilog=EXITS)
-@click.argument("group")
+@click.argument("group", shell_complete=names.groups)
 @maintenance.suspending
 def suspend(session: Session, group: str, reason: str, for_s: int, fail_over: bool) -> None:
     """Leave GROUP as it is for a while: it runs on, and nothing moves, restarts or starts it.
@@ -176,7 +176,7 @@ def suspend(session: Session, group: str, reason: str, for_s: int, fail_over: bo
 
 
 @command.command(epilog=EXITS)
-@click.argument("group")
+@click.argument("group", shell_complete=names.groups)
 @json_option
 @pass_session
 def resume(session: Session, group: str) -> None:

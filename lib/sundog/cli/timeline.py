@@ -24,7 +24,8 @@ _TIME = 9
               help="How many of the last moves.")
 @click.option("--directory", default=DIRECTORY, show_default=True, metavar="PATH",
               help="The folder with chronicle and journal, of this host or copied from another.")
-@click.option("--file", "files", multiple=True, metavar="FILE", help="Read this journal of another host besides.")
+@click.option("--file", "files", multiple=True, metavar="FILE", shell_complete=names.files,
+              help="Read this journal of another host besides.")
 @json_option
 @pass_session
 def command(session: Session, group: str, count: int, directory: str, files: Sequence[str]) -> None:

@@ -4,8 +4,10 @@ import subprocess
 import sys
 from pathlib import Path
 
+import click
 import pytest
 
+from sundog.cli.main import sundog
 from unit.cli.test_commands import coordinator  # noqa: F401 (a fixture)
 from unit.coordinator import group, status
 
@@ -14,7 +16,8 @@ TOP = Path(__file__).parents[3]
 
 @pytest.mark.parametrize(("words", "expected"), [
     ("group move w", ["web", "wiki"]), ("group move web --node n", ["n1", "n2", "n3"]), ("timeline d", ["db"]),
-    ("log --group wi", ["wiki"]), ("fence off n", ["n1", "n2", "n3"]), ("exp", ["explain", "export"])])
+    ("log --group wi", ["wiki"]), ("fence off n", ["n1", "n2", "n3"]), ("exp", ["explain", "export"]),
+    ("resource suspend db", ["db.data", "db.ip"])])
 def test_names_are_completed(coordinator, words, expected):    # noqa: F811
     coordinator.status = status(web=group(), wiki=group(), db=group())
     line = f"sundog --control {coordinator.path} {words}"
@@ -32,3 +35,16 @@ def test_bash_takes_what_the_package_delivers(tmp_path):
                           text=True, check=False, env={"PATH": f"{tmp_path}:{os.environ['PATH']}",
                                                        "PYTHONPATH": str(TOP / "lib")})
     assert "_sundog_completion sundog" in done.stdout, done.stderr
+
+
+def test_every_group_node_resource_and_monitor_in_a_command_is_completed(coordinator):    # noqa: F811
+    coordinator.status = status(web=group(monitors={"page": {}}))
+    context, commands, lacking = click.Context(sundog), [sundog], []
+    context.params["control"] = coordinator.path
+    for command in commands:
+        if isinstance(command, click.Group):
+            commands += [command.get_command(context, name) for name in command.list_commands(context)]
+        lacking += [(command.callback.__module__, command.name, one.name) for one in command.params
+                    if one.name.rstrip("s") in ("group", "node", "resource", "monitor", "file")
+                    and not one.shell_complete(context, "")]
+    assert not lacking
