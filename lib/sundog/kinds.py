@@ -14,12 +14,14 @@ What the types share is here too. SMF methods import this page at every start: w
 """
 import os
 from enum import Enum
-from typing import Any, Dict, List, Mapping, NamedTuple, Tuple, get_args
+from typing import Any, Callable, Dict, Iterable, Iterator, List, Mapping, NamedTuple, Tuple, TypeVar, get_args
 
 from sundog.errors import ConfigProblem, SundogError
 
 #: Where the daemon lays the files of the configuration.
 CARRIED = "/etc/sundog/files"
+
+Part = TypeVar("Part")
 
 
 class Permit(NamedTuple):
@@ -75,14 +77,52 @@ def accept() -> str:
     return f"sundog group accept {instance.partition(':')[2].partition('.')[0] if ours else 'GROUP'}"
 
 
-def defect(name: str, error: Exception) -> SundogError:
+def defect(name: str, error: BaseException) -> SundogError:
     """What a type has raised and should not, with the line that did."""
     from traceback import extract_tb
-    frames = extract_tb(error.__traceback__)
-    own = [one for one in frames if os.path.basename(one.filename) == f"{name.replace('-', '_')}.py"]
-    last = (own or frames)[-1]
-    return SundogError(f"type {name} is defective: {type(error).__name__}: {error}",
-                       f"see {last.filename}, line {last.lineno}")
+    places = [(one.filename, one.lineno) for one in extract_tb(error.__traceback__)]
+    if isinstance(error, SyntaxError) and error.filename:
+        places.append((error.filename, error.lineno))
+    own = [one for one in places if os.path.basename(one[0]) == f"{name.replace('-', '_')}.py"]
+    file, line = (own or places)[-1]
+    return SundogError(f"type {name} is defective: {type(error).__name__}: {error}", f"see {file}, line {line}")
+
+
+class ByType(Mapping[str, Part]):
+    """Type name -> something of that type, made on first use. A defective type raises SundogError then."""
+
+    def __init__(self, names: Iterable[str], make: Callable[[str], Part]) -> None:
+        self._names, self._make = tuple(names), make
+        self._made: Dict[str, Part] = {}
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._names)
+
+    def __len__(self) -> int:
+        return len(self._names)
+
+    def __contains__(self, name: object) -> bool:
+        return name in self._names
+
+    def __getitem__(self, name: str) -> Part:
+        if name in self._names and name not in self._made:
+            try:
+                self._made[name] = self._make(name)
+            except (TypeError, NameError, AttributeError, SyntaxError) as error:
+                raise SundogError(f"type {name} is defective: {error}",
+                                  f"see the class Params in {name.replace('-', '_')}.py") from error
+        return self._made[name]
+
+
+def usable(types: Mapping[str, Part]) -> Dict[str, Part]:
+    """All but the defective types. Their defects are reported where a configuration names them."""
+    found = {}
+    for name in types:
+        try:
+            found[name] = types[name]
+        except SundogError:
+            continue
+    return found
 
 
 class Family:
@@ -98,14 +138,16 @@ class Family:
         return tuple(sorted(one.name.replace("_", "-") for one in found if not one.ispkg))
 
     def module(self, name: str) -> Any:
-        """The file of a type. Raises ConfigProblem."""
+        """The file of a type. Raises ConfigProblem if there is none, SundogError if it is defective."""
         if name.replace("-", "").isalnum():
             path = f"{self.package}.{name.replace('-', '_')}"
             try:
                 found = _imported(path)
-            except ModuleNotFoundError as error:
-                if error.name != path:
+            except (Exception, SystemExit) as error:
+                if type(error) in (OSError, MemoryError):       # the host is short of something: no fault of the type
                     raise
+                if not isinstance(error, ModuleNotFoundError) or error.name != path:
+                    raise defect(name, error) from error
             else:
                 if hasattr(found, "Params"):
                     return found
@@ -114,14 +156,15 @@ class Family:
                                         "give it that class, or move it into parts/")
         raise ConfigProblem(f"there is no {self.called} type '{name}'", "types are " + ", ".join(self.names()))
 
-    def parameters(self) -> Dict[str, type]:
+    def parameters(self) -> Mapping[str, type]:
         """Type name -> its parameters class, as the configuration reads it."""
-        return {name: self.module(name).Params for name in self.names()}
+        return ByType(self.names(), lambda name: self.module(name).Params)
 
     def having(self, thing: str) -> Tuple[str, ...]:
         """The types that hold such a thing, of which there is one in the cluster: "pool" (Field.exclusive)."""
         from typing import get_type_hints
-        return tuple(name for name, params in self.parameters().items() for hint in get_type_hints(params).values()
+        hints = usable(ByType(self.names(), lambda name: get_type_hints(self.module(name).Params)))
+        return tuple(name for name in hints for hint in hints[name].values()
                      if any(getattr(kind, "exclusive", "") == thing for kind in (hint, *get_args(hint))))
 
     def trait(self, name: str, trait: str) -> Any:

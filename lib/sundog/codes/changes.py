@@ -4,9 +4,9 @@ from typing import Dict
 from sundog.codes.code import ERROR, NOTICE, WARNING, Code
 
 CHANGES: Dict[str, Code] = {
-    "RESOURCE-ADDED": Code(290, NOTICE, "the owner", "a resource that was added to a running group has started"),
+    "RESOURCE-ADDED": Code(290, NOTICE, "owner", "a resource that was added to a running group has started"),
     "RESOURCE-NOT-ADDED": Code(
-        291, ERROR, "the owner",
+        291, ERROR, "owner",
         "a resource that was added to a running group does not start; the group runs on, but its next start may fail",
         "remove the cause and run `svcadm clear` on the instance, or run `sundog rollback`"),
     "PREFLIGHT-FAILED": Code(

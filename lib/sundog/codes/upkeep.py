@@ -10,7 +10,7 @@ UPKEEP: Dict[str, Code] = {
     "STRETCH-OVER": Code(271, NOTICE, "leader", "a stretch of time-outs has ended"),
     "TIMEOUT-CHANGED": Code(272, NOTICE, "leader", "the silence after which a host loses its groups has changed"),
     "STRETCH-FAILED": Code(
-        273, WARNING, "node", "the time limits of this host's methods could not be changed; it is tried again",
+        273, WARNING, "the node", "the time limits of this host's methods could not be changed; it is tried again",
         "see what svccfg said, and whether /var has room"),
     "DETACHED": Code(
         274, WARNING, "leader", "a coordinator was disabled during a suspension; its groups run on without it",

@@ -7,6 +7,7 @@ from typing import Any, Dict, List, Mapping, Type
 from sundog.config.fields import Field, Word
 from sundog.config.sections.single import OF_CLUSTERS, SINGLE
 from sundog.config.shape import Integer, Key, ListOf, ListOrWord, Named, Scalar, Section, Shape, Switch, Typed
+from sundog.kinds import usable
 
 DRAFT = "http://json-schema.org/draft-07/schema#"
 #: What YAML may take for yes or no, with the text of either; some editors make a bool of it, others none.
@@ -77,7 +78,8 @@ def properties(keys: Mapping[str, Key]) -> Plain:
 
 def typed(shape: Typed) -> Plain:
     """By its type: so an editor knows the keys of that one alone."""
-    return {"type": "object", "required": ["type"], "properties": {"type": {"enum": list(shape.kinds)}},
+    kinds = usable(shape.kinds)
+    return {"type": "object", "required": ["type"], "properties": {"type": {"enum": list(kinds)}},
             "allOf": [{"if": {"required": ["type"], "properties": {"type": {"const": name}}},
                        "then": {**section(kind), "properties": {**properties(kind.keys), "type": {"const": name}}}}
-                      for name, kind in shape.kinds.items()]}
+                      for name, kind in kinds.items()]}

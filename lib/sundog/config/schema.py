@@ -5,7 +5,7 @@ annotated with str, a kind of fields.py, int, Tuple[one of these, ...], or Optio
 be left out. Annotated[one of these, "what it is", "what holds without it"] tells a reader.
 """
 import typing
-from typing import Annotated, Any, Callable, ClassVar, Dict, Iterator, List, Mapping, Union
+from typing import Annotated, Any, Callable, ClassVar, Dict, List, Mapping, Union
 
 from sundog.config.fields import AbsPath, Address, Duration, Field, Name, Network, Word
 from sundog.config.sections import (
@@ -22,7 +22,7 @@ from sundog.config.sections import (
 )
 from sundog.config.sections.holders import HOLDER, ZOOKEEPER, LedgerKeeper
 from sundog.config.shape import Integer, Key, ListOf, Named, Scalar, Section, Shape, Switch, Typed
-from sundog.kinds import ALERTS, FENCES, MONITORS, Family
+from sundog.kinds import ALERTS, FENCES, MONITORS, ByType, Family, usable
 
 
 class Timeout(Duration):
@@ -46,33 +46,27 @@ RECOVERY = Section({"window": Key(Scalar(Duration)), "on_stop_failed": Key(Scala
                     "fencing": Key(Scalar(fencing.Fencing)), **recovery.STEPS})
 #: Keys of a resource that are Sundog's own, whatever its type.
 OWN = ("type", "needs", "watch", "recovery")
+#: A message names no more places for a misplaced key.
+MOST_PLACES = 3
 TIMING = Section({"timeout": Key(Scalar(Timeout))})
 
 
-class Types(Mapping[str, Section]):
+class Types(ByType[Section]):
     """The sections of a family's types. A file is imported when its type is named, so a coordinator stays small."""
 
     def __init__(self, family: Family, common: Callable[[str], Mapping[str, Key]]) -> None:
-        self._family, self._common, self._names = family, common, family.names()
-        self._made: Dict[str, Section] = {}
+        def section(name: str) -> Section:
+            module = family.module(name)
+            if hasattr(module, "KEYS"):
+                return Section({"type": Key(Scalar(Name), required=True), **module.KEYS, **common(name)})
+            return section_of(module.Params, common(name))
 
-    def __iter__(self) -> Iterator[str]:
-        return iter(self._names)
-
-    def __len__(self) -> int:
-        return len(self._names)
-
-    def __getitem__(self, name: str) -> Section:
-        if name in self._names and name not in self._made:
-            module, common = self._family.module(name), self._common(name)
-            self._made[name] = Section({"type": Key(Scalar(Name), required=True), **module.KEYS, **common}) \
-                if hasattr(module, "KEYS") else section_of(module.Params, common)
-        return self._made[name]
+        super().__init__(family.names(), section)
 
 
 def cluster(types: Mapping[str, type]) -> Section:
     """The shape of the whole file, with `types` as its resource types."""
-    resource = Typed({name: parameters(params) for name, params in types.items()})
+    resource = Typed(ByType(types, lambda name: parameters(types[name])))
     monitor = Typed(Types(MONITORS, lambda _: monitors.KEYS))
     group = Section({
         **placement.KEYS,
@@ -161,10 +155,11 @@ def sections(top: Section) -> Dict[str, str]:
         elif isinstance(shape, Named):
             visit(shape.item, f"{path}.NAME")
         elif isinstance(shape, Typed):
-            for kind, section in shape.kinds.items():
+            for kind, section in usable(shape.kinds).items():
                 visit(section, f"{path} of type {kind}")
         elif isinstance(shape, Switch):
             visit(shape.section, path)
 
     visit(top, "")
-    return {key: " or ".join(dict.fromkeys(paths)) for key, paths in places.items() if key not in OWN}
+    return {key: " or ".join(list(dict.fromkeys(paths))[:MOST_PLACES])
+            for key, paths in places.items() if key not in OWN}

@@ -10,9 +10,11 @@ from yaml.nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 from sundog.config.fields import BadValue, Field, Name, quoted
 from sundog.config.problems import ERROR, WARNING, Mark, Problem
+from sundog.errors import SundogError
 
 TOP = "the file"
 OFF = "off"
+QUOTE_COMMAS = "a comma ends a value between braces: put a value with commas in quotes"
 BOOL, NULL, TEXT = "tag:yaml.org,2002:bool", "tag:yaml.org,2002:null", "tag:yaml.org,2002:str"
 
 
@@ -58,6 +60,13 @@ def kind_of(node: Node) -> str:
 def is_plain(node: Node, *tags: str) -> bool:
     """Is this a word without quotes that YAML takes for one of `tags`?"""
     return isinstance(node, ScalarNode) and node.style is None and node.tag in tags
+
+
+def is_cut_off(node: Node, value: Node) -> bool:
+    """Is the key of `value` the rest of the value before it, as in {options: noatime,logging}?"""
+    return any(own is value and own.value == "" and isinstance(before, ScalarNode)
+               and key.start_mark.line == before.end_mark.line and key.end_mark.index == own.start_mark.index
+               for (_, before), (key, own) in zip(node.value, node.value[1:]))
 
 
 class Report:
@@ -182,7 +191,8 @@ class Section:
             record.names[key] = key_mark
             known = self.keys.get(key)
             if known is None:
-                report.say(key_mark, f"unknown key {quoted(key)} in {path}", self.remedy(key, report, path))
+                remedy = QUOTE_COMMAS if is_cut_off(node, child) else self.remedy(key, report, path)
+                report.say(key_mark, f"unknown key {quoted(key)} in {path}", remedy)
                 continue
             value = known.shape.read(child, report, joined(path, key))
             if value is not None:
@@ -246,7 +256,12 @@ class Typed:
         if not isinstance(kind, ScalarNode) or kind.value not in self.kinds:
             self.refuse(kind, report, path)
             return None
-        return self.kinds[kind.value].read(node, report, path)
+        try:
+            section = self.kinds[kind.value]
+        except SundogError as error:
+            report.say(mark_of(kind), f"{path}: {error.what}", error.remedy)
+            return None
+        return section.read(node, report, path)
 
     def refuse(self, kind: Node, report: Report, path: str) -> None:
         near = nearest(kind.value, self.kinds) if isinstance(kind, ScalarNode) else ""

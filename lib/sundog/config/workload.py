@@ -3,7 +3,7 @@ from typing import Callable, Dict, Iterator, List, NamedTuple, Set, Tuple
 
 from sundog.config.fields import BadValue, Cidr, Command, Field, FileName, Fmri, ZoneName, quoted
 from sundog.config.problems import RISK, WARNING, Mark
-from sundog.config.sections import single
+from sundog.config.sections import devices, single
 from sundog.config.shape import Found, Record, Report, nearest
 from sundog.config.topology import Topology
 
@@ -43,6 +43,7 @@ def check(top: Record, topology: Topology, fetch: Fetch, report: Report) -> Dict
         check_zone_addresses(group, spec.record("resources"), report)
         check_order(group, spec.record("resources"), report)
     check_exclusive(top, report)
+    check_partitions(top, report)
     check_beneath(top, report)
     if not single.is_on(top):
         check_floating(top, topology, report)
@@ -122,6 +123,19 @@ def check_exclusive(top: Record, report: Report) -> None:
                        "never two owners: give it to one of them")
         else:
             owners[key] = (here, place.mark)
+
+
+def check_partitions(top: Record, report: Report) -> None:
+    """A partition that holds votes or heartbeats holds no file system."""
+    sections = {"quorum.holders": top.record("quorum").record("holders"), "links": top.record("links")}
+    taken = {place: f"{section}.{name}" for section, named in sections.items() for name, spec in named.records()
+             for place in devices.places(spec, top.record("nodes").names)}
+    for place in words(top):
+        for node, _, _ in top.record("groups").record(place.group).value("nodes", ()):
+            user = taken.get((node, getattr(place.word, "raw", "")))
+            if user:
+                report.say(place.mark, f"{place.word} of {place.group}.{place.resource} is the partition of {user}",
+                           "give each a partition of its own")
 
 
 def check_beneath(top: Record, report: Report) -> None:

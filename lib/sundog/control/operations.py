@@ -132,8 +132,8 @@ OPERATIONS: Dict[str, Operation] = {
                          '`"file": NAME, "content": BASE64, "missing": {PART: TEXT}`: `sundog collect` on that node'),
     "export": Operation(COMMAND, CONFIGURE, {"version": Word("number", 0), "here": Word("flag", False)},
                         '`"version": N, "source": TEXT, "files": {NAME: TEXT}`; `version` 0: the one in force'),
-    "versions": Operation(COMMAND, READ, {}, '`"version": N, "versions": [{"version", "time", "change"}]`; `here` is '
-                          'null until this host has that version'),
+    "versions": Operation(COMMAND, READ, {}, '`"version": N, "here": N, "versions": [{"version", "time", "change"}]`; '
+                          '`here` is null until this host has that version'),
     "preview": Operation(COMMAND, READ, {
         "group": TEXT, "request": Word(default="move", allowed=("move", "online", "offline")), "node": ABSENT},
         '`"preview": {…}`: what would stop and start, how long by experience, what could hold it up', by_group=True),

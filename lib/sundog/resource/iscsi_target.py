@@ -59,7 +59,7 @@ class Volume(Field):
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return "it is not POOL/NAME" if "/" not in text.strip("/") else strangers(text, "/_-.:")
+        return "it is not POOL/NAME" if "/" not in text or "" in text.split("/") else strangers(text, "/_-.:")
 
     @property
     def file(self) -> str:

@@ -5,7 +5,8 @@ from typing import Any, Iterator
 
 import pytest
 
-from sundog import method, resource
+from sundog import alert, fence, method, monitor, resource
+from sundog.config import json_schema, schema
 from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.daemon.groups.host import ThisHost
@@ -63,4 +64,40 @@ def test_the_coordinator_outlives_a_defect_and_looks_at_the_other_groups(cluster
 def test_a_file_that_is_no_type_is_named(cluster: Cluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr(resource.module("own"), "Params")
     with pytest.raises(ConfigProblem, match=r"own\.py .* has no Params"):
-        resource.parameters()
+        resource.module("own")
+
+
+@pytest.mark.parametrize(("text", "said"), [
+    ("import no_such_driver", r"no_such_driver.*own\.py, line 1"), ("\ndef start(:", r"see \S*own\.py, line 2"),
+    ("raise SystemExit(1)", "SystemExit"), ("", "has no Params"), (OWN.replace("[int", "[bool"), "Params.port"),
+    (OWN.replace("[int", "[Port"), "'Port' is not defined"), (OWN.replace("port:", "type:"), "name is taken")],
+    ids=["import", "syntax", "exit", "empty", "kind", "annotation", "key"])
+@pytest.mark.parametrize(("package", "use"), [
+    (resource, "  app: {nodes: [n1, n2], resources: {app: {type: own}}}"), (monitor, "monitors: {m: {type: own}}"),
+    (alert, "alerts: {a: {type: own}}"), (fence, "fence: {n1: [{type: own}]}")],
+    ids=["resource", "monitor", "alert", "fence"])
+def test_a_type_that_cannot_be_loaded_hurts_only_the_configurations_that_name_it(
+        tmp_path: Path, monkeypatch: pytest.MonkeyPatch, package: Any, use: str, text: str, said: str) -> None:
+    (tmp_path / "own.py").write_text(text)
+    monkeypatch.setattr(package, "__path__", [*package.__path__, str(tmp_path)])
+    site, types = SITE.replace("own, port: 80", "zpool, pool: tank"), resource.parameters()
+    try:
+        assert "web" in parse(site, name="x", types=types, files={}).groups
+        assert resource.RESOURCES.having("pool") == ("zpool",)
+        assert "'own'" not in str(json_schema.document(schema.cluster(types), ""))
+        with pytest.raises(SundogError, match=f"(?s)x:8:.*{said}.*did you mean 'timing'"):
+            parse(f"{site}{use}\ntimming: 1", name="x", types=types, files={})
+    finally:
+        sys.modules.pop(f"{package.__name__}.own", None)
+
+
+@pytest.mark.parametrize(("typed", "said"), [
+    ("nas, source: 'filer:/a', mountpoint: /a, options: rw,hard", "commas in quotes"),
+    ("nfs-share, options: rw=@10.0.0.0/24,root=10.0.0.5, path: /a", "commas in quotes"),
+    ("nfs-share, path: /a, option: ", "did you mean 'options'"),
+    ("iscsi-target, target: iqn.2026-01.com.example, volumes: [/dev/zvol/rdsk/tank/a]", "not POOL/NAME"),
+    ("filesystem, device: /dev/dsk/c0t5d0s6, mountpoint: /a", "partition of quorum.holders.disk1")])
+def test_a_beginners_mistake_in_the_keys_is_explained(typed: str, said: str) -> None:
+    site = SITE.replace("own, port: 80", typed) + "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}"
+    with pytest.raises(SundogError, match=said):
+        parse(site, name="x", types=resource.parameters(), files={})

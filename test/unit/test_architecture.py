@@ -1,0 +1,22 @@
+"""docs/developer/architecture.md names what the code has."""
+import dataclasses
+import re
+from pathlib import Path
+
+from sundog.core.ledger import formats, frames, ledger
+
+TOP = Path(__file__).parents[2]
+PAGE = (TOP / "docs/developer/architecture.md").read_text(encoding="utf-8")
+
+
+def test_the_tree_names_every_part() -> None:
+    library = TOP / "lib/sundog"
+    parts = {path.relative_to(library).parts[0] for path in library.rglob("*.py")} - {"__init__.py"}
+    assert set(re.findall(r"^  (\w+(?:\.py|(?=/)))", PAGE, re.M)) == parts
+
+
+def test_the_table_of_formats_names_every_added_field() -> None:
+    table = "".join(re.findall(r"^\|.*", PAGE.partition("## Formats")[2].partition("\n## ")[0], re.M))
+    kinds = filter(dataclasses.is_dataclass, [*vars(ledger).values(), *vars(frames).values()])
+    added = {name for kind in kinds if isinstance(kind, type) for name in formats.added(kind)}
+    assert added and not added - set(re.findall(r"`(\w+)`", table))
