@@ -18,7 +18,7 @@ Network = Union[IPv4Network, IPv6Network]
 
 
 class Result(NamedTuple):
-    """`kept`: the addresses that the overlay does not cover."""
+    """`kept`: the addresses that the overlay does not cover, but for those in lines of comment."""
     source: str
     files: Dict[str, str]
     kept: List[str]
@@ -51,7 +51,8 @@ class Overlay:
         for key, value in compose(text, "cluster.yaml").value:
             if key.value == "cluster" and self._cluster:
                 text = text[:value.start_mark.index] + self._cluster + text[value.end_mark.index:]
-        return Result(text, others, sorted(self._kept))
+        used = re.findall(_ADDRESS, re.sub(r"(?m)^\s*#.*", "", "\n".join((source, *files.values()))))
+        return Result(text, others, sorted(self._kept.intersection(used)))
 
     def _add_name(self, old: Node, new: Node) -> None:
         self._names[old.value], self._unused[old.value] = self._word(new), old

@@ -113,6 +113,7 @@ def check_votes(top: Record, report: Report) -> None:
                    "let three nodes vote, or two and a holder of type disk or witness under quorum.holders", WARNING)
     elif votes == 2:
         report.say(top["nodes"].key, "2 votes: when either fails, the other is no majority and resets itself",
+                   "add a second node" if len(nodes) == 1 else
                    "add a holder of type disk or witness under quorum.holders, or a third node", WARNING)
     elif votes % 2 == 0:
         report.say(top["nodes"].key, f"{votes} votes: no more may fail than of {votes - 1}, and two halves tie",

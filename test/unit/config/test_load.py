@@ -363,3 +363,9 @@ def test_the_good_file_with_any_value_swapped_is_read_or_refused(data: st.DataOb
         at[key] = data.draw(VALUES)
         break
     said(yaml.safe_dump(tree))
+
+
+def test_one_node_with_a_vote_disk_is_told_to_add_a_node() -> None:
+    text = ("cluster: shop\nnodes: {n1: {addresses: [10.0.0.1]}}\nlinks: {lan: {type: lan, network: 10.0.0.0/24}}\n"
+            "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}\n")
+    assert [line for line in said(text) if "2 votes" in line and line.endswith("add a second node")]

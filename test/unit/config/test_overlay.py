@@ -32,3 +32,8 @@ def test_only_a_valid_result_is_written(tmp_path, monkeypatch, name, status):
     (tmp_path / "o.yaml").write_bytes(f"\ufeffnames:\r\n  n1: {name}\r\n".encode())
     assert run(["export", "next", "--from", "c.yaml", "--overlay", "o.yaml"]) == status
     assert [file.read_text() for file in tmp_path.glob("next/*")] == [WITNESS.replace("n1", "m1")] * (not status)
+
+
+def test_an_address_in_a_line_of_comment_is_not_reported_as_shared():
+    source = "cluster: shop\n#  n1: [{type: ipmi, address: 10.9.0.1}]\nnodes: {n1: {addresses: [10.0.0.1]}}\n"
+    assert Overlay("cluster: shop2", "next.yaml").over(source, {}).kept == ["10.0.0.1"]
