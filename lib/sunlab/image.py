@@ -8,8 +8,9 @@ import shlex
 import shutil
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
-from typing import Dict, Iterator, List, Tuple
+from typing import Callable, Dict, Iterator, List, Tuple
 
 from sunlab.init import VENV
 from sunlab.platform import PLATFORMS
@@ -54,6 +55,21 @@ class ImageError(Exception):
 
 def build(image: Path) -> None:
     """Fill `image` with everything a node has that this host has not."""
+    image.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["tar", "-xp", "-C", str(image)], input=_archive(install_product), check=True)
+
+
+@functools.lru_cache(maxsize=None)
+def _archive(install: Callable[[Path], None]) -> bytes:
+    """Made once for all labs of a process: unpacking costs a tenth of building."""
+    with tempfile.TemporaryDirectory() as folder:
+        os.chmod(folder, 0o755)
+        _install_lab(Path(folder))
+        install(Path(folder))
+        return subprocess.run(["tar", "-c", "-C", folder, "."], stdout=subprocess.PIPE, check=True).stdout
+
+
+def _install_lab(image: Path) -> None:
     lab = image / "usr/lib/sunlab/lib/sunlab"
     compile_source(SYSTEM_PYTHON, HERE)
     shutil.copytree(HERE, lab, ignore=shutil.ignore_patterns("image", "solaris", "demo", "measure", "product"))
@@ -72,7 +88,6 @@ def build(image: Path) -> None:
     shutil.copy2("/usr/bin/pgrep", image / "usr/lib/sunlab/procps/pgrep")
     (image / "usr/sbin/sh").symlink_to("/usr/bin/dash")
     precompile(SYSTEM_PYTHON, image / "usr/lib/sunlab/lib")
-    install_product(image)
 
 
 def add_platform(platform: str, layer: Path) -> None:
