@@ -6,7 +6,8 @@ import pytest
 from simulation.trial import trial
 
 #: SUNDOG_SIM_SEEDS=N runs more of them; each is about three minutes of virtual time.
-SEEDS = int(os.environ.get("SUNDOG_SIM_SEEDS", "100"))
+#: test/run has 30 hours of the same profile besides.
+SEEDS = int(os.environ.get("SUNDOG_SIM_SEEDS", "10"))
 _BATCH = 10
 
 

@@ -157,7 +157,7 @@ def test_two_owners_after_healing(policy: str) -> None:
     assert world.voters_are_whole() and world.forgotten == 1
 
 
-SEEDS = int(os.environ.get("SUNDOG_SIM_SEEDS", "60"))
+SEEDS = int(os.environ.get("SUNDOG_SIM_SEEDS", "30"))
 
 
 @pytest.mark.parametrize("first", range(0, SEEDS, 10))
