@@ -83,11 +83,38 @@ def test_what_smf_gave_up_and_the_monitor_finds_too_is_one_failure_for_which_ano
 def test_a_command_with_a_long_timeout_is_on_trial_as_long_as_it_may_take_to_come_up() -> None:
     slow = replace(DB, type="exec", params=exec_.Params(Command("/db &"), timeout=exec_.Patience("5m")))
     ills, web = Ills(2.0), replace(WEB, resources=(slow,))
-    ills.fell_ill(ill("db"))
-    assert ills.care(0.0, web, True, False).restart == "db"
+    ills.gave_up(0.0, GroupFailed("web", "db", "the process died"))
+    assert ills.care(0.0, web, True, True).restart == "db"
     ills.restarted(1.0, Restarted("web", 1, "db", True), web)
-    assert ills.groups and not ills.care(380.0, web, True, False).restart and ills.groups
-    assert not ills.care(381.0, web, True, False).restart and not ills.groups
+    assert ills.care(380.0, web, True, False).cure == WAIT
+    assert ills.care(381.0, web, True, False) == Care() and not ills.groups
+
+
+def test_a_resource_that_comes_up_after_its_trial_is_still_reported_well() -> None:
+    ills = Ills(2.0)
+    ills.fell_ill(ill("db"))
+    care(ills, 0.0)
+    ills.restarted(1.0, Restarted("web", 1, "db", True), WEB)
+    assert care(ills, 500.0) == Care()
+    assert ills.well(ResourceWell("web", "db")) and not ills.any
+
+
+@pytest.mark.parametrize("between", ["nothing", "well", "moved"])
+def test_restarts_that_never_help_end_in_a_move_however_slow_they_are(between: str) -> None:
+    ills = Ills(2.0)
+    for now in (0.0, 700.0):
+        ills.fell_ill(ill("db"))
+        assert care(ills, now).restart == "db"
+        ills.restarted(now + 1, Restarted("web", 1, "db", True), WEB)
+        assert care(ills, now + 500) == Care() and ills.groups == ["web"]
+    if between == "well":
+        ills.well(ResourceWell("web", "db"))
+    elif between == "moved":
+        ills.forget("web")
+    ills.fell_ill(ill("db"))
+    if between == "nothing":
+        assert care(ills, 1400.0) == care(ills, 1999.0, stays=True) == Care(reason=f"db: {SILENT}", cure=MOVE)
+    assert care(ills, 2000.0).restart == "db"
 
 
 def test_what_an_ill_resource_needs_is_cured_first_and_one_at_a_time() -> None:

@@ -40,17 +40,18 @@ class Ills:
         self._patience_s = patience_s
         self._ills: Dict[str, Dict[str, Ill]] = {}              # group -> resource
         self._restarts: Dict[Tuple[str, str], List[float]] = {}
+        self._uncured: Dict[Tuple[str, str], int] = {}          # found ill and not yet well: its restarts since
         self._busy: Dict[str, str] = {}                         # group -> the resource that is being restarted
         self._told: Set[str] = set()                            # groups of which the leader knows something ill
 
     @property
     def any(self) -> bool:
-        return bool(self._ills or self._told)
+        return bool(self._ills or self._told or self._uncured)
 
     @property
     def groups(self) -> List[str]:
         """Those that have something ill, or had when they were looked at last."""
-        return [*self._ills, *(self._told - self._ills.keys())]
+        return list(dict.fromkeys([*self._ills, *self._told, *(group for group, _ in self._uncured)]))
 
     # ---- what is heard
 
@@ -58,6 +59,7 @@ class Ills:
         """Says whether that is news: it is not when a restart has not helped."""
         old = self._ills.get(event.group, {}).get(event.resource)
         new = Ill(event.reason, event.cure)
+        self._uncured.setdefault((event.group, event.resource), 0)
         # What SMF has given up the monitor finds ill as well: that is one failure, and another host still comes first.
         self._put(event.group, event.resource,
                   new if old is None else replace(new, told=old.told, restart_at=old.restart_at))
@@ -68,9 +70,10 @@ class Ills:
         self._put(event.group, event.resource, Ill(event.reason, RESTART, True, now + self._patience_s))
 
     def well(self, event: ResourceWell) -> bool:
-        """Says whether it was ill."""
+        """Says whether it was ill, also when it has taken longer to come up than its trial lasted."""
+        uncured = self._uncured.pop((event.group, event.resource), None) is not None
         if event.resource not in self._ills.get(event.group, {}):
-            return False
+            return uncured
         self._drop(event.group, event.resource)
         return True
 
@@ -94,6 +97,7 @@ class Ills:
     def forget(self, group: str) -> None:
         """It is not online here any more. Its restarts count on."""
         self._ills.pop(group, None)
+        self._uncured = {of: count for of, count in self._uncured.items() if of[0] != group}
         self._busy.pop(group, None)
         self._told.discard(group)
 
@@ -122,6 +126,8 @@ class Ills:
         if order is not None and may_restart and group.name not in self._busy:
             self._busy[group.name] = order.restart
             self._restarts[group.name, order.restart].append(now)
+            if (group.name, order.restart) in self._uncured:
+                self._uncured[group.name, order.restart] += 1
             return self.care(now, group, False, stays, suspended)._replace(restart=order.restart, why=order.why)
         told = max((one for one in cares if one.reason), key=lambda one: _WEIGHT[one.cure], default=Care())
         (self._told.add if told.reason else self._told.discard)(group.name)
@@ -132,6 +138,9 @@ class Ills:
         steps = recovery.steps(group, resource.name, ill.reason)
         young = self._restarts[of] = [at for at in self._restarts.get(of, ()) if now < at + steps.restart_window_s]
         waits = ill.well_at is not None or self._busy.get(group.name) == resource.name
+        if not (ill.told or waits) and self._uncured.get(of, 0) >= steps.restarts:
+            # Slow restarts age as fast as they are made, and would go on for ever.
+            young += [now] * (steps.restarts - len(young))
         may = ill.cure == RESTART and len(young) < steps.restarts
         if not (ill.told or waits or may):
             ill = self._ills[group.name][resource.name] = replace(ill, told=True)
