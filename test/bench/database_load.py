@@ -1,7 +1,8 @@
-"""PostgreSQL in a lab of three hosts: pgbench at full load must move nothing, and a hung server must fail over.
+"""PostgreSQL in a lab of three hosts: pgbench at full load must move nothing, and a hung server must be recovered.
 
-usage: python test/bench/database_load.py [--minutes 30] [--clients 16] [--idle]        as root
-The monitor has its default times and level write. Each host has its own copy of the data.
+usage: python test/bench/database_load.py [--minutes 30] [--clients 16] [--idle] [--hangs KIND ...]        as root
+Watch, monitor and recovery have their defaults, with level write: two hangs end in a restart, the third in a move.
+Each host has its own copy of the data.
 """
 import argparse
 import json
@@ -25,8 +26,9 @@ DATA = "/var/tmp/db"
 #: Of a task under SCHED_IDLE; a normal one has 1024. chrt alone has no effect where each session is an autogroup.
 IDLE_WEIGHT = 3
 MONITOR = """    monitors:
-      sql: {type: postgresql, user: postgres, password_file: /etc/sundog/db-password, level: write,
-            recovery: {restarts: 0}}"""
+      sql: {type: postgresql, user: postgres, password_file: /etc/sundog/db-password, level: write}"""
+#: The resource's watch sees the first. Only the monitor sees the second, as the other processes still run.
+HANGS = {"all": "kill -STOP {pid}; kill -STOP $(cat /proc/{pid}/task/{pid}/children)", "postmaster": "kill -STOP {pid}"}
 
 
 def main():
@@ -34,13 +36,13 @@ def main():
     parser.add_argument("--minutes", type=float, default=30)
     parser.add_argument("--clients", type=int, default=16)
     parser.add_argument("--idle", action="store_true", help="run server and pgbench at idle CPU weight")
+    parser.add_argument("--hangs", nargs="*", choices=list(HANGS), default=["all", "postmaster", "all"])
     options = parser.parse_args()
     subprocess.run([TOP / "lib/sunlab/packages", "test", "postgresql"], check=True)
     programs = max(Path("/usr/lib/postgresql").glob("*/bin"))
     # A smart shutdown waits for every client, so it shows that the monitor gives up its connection.
-    # The watch is off, or it would see the stopped processes and restart them before the monitor acts.
     server = (f"exec, user: postgres, start: {programs}/pg_ctl -D {DATA} -l {DATA}/log -o '-k /tmp' start, "
-              f"stop: {programs}/pg_ctl -D {DATA} -m smart stop, stop_timeout: 20s, watch: off")
+              f"stop: {programs}/pg_ctl -D {DATA} -m smart stop")
     with tempfile.TemporaryDirectory() as folder:
         file = layout(Path(folder), "pg", 171, NODES, server=server, more=MONITOR)
         cluster = Path(folder, "cluster.yaml")
@@ -56,7 +58,10 @@ def main():
             wait_good(site, owner)
             if options.minutes:
                 load(site, owner, programs, options)
-            hang(site, owner)
+            first = owner = planned_move(site, owner)
+            for number, kind in enumerate(options.hangs):
+                owner = hang(site, owner, kind, moves=number == 2)
+            print(site.sh(first, "sundog log -n 25; sundog incident list"))
 
 
 def create_database(lab, node, programs):
@@ -125,7 +130,7 @@ def idle_weight(host_pid, tasks):
         group.rmdir()
 
 
-def hang(site, owner):
+def planned_move(site, owner):
     other, = set(NODES[:2]) - {owner}
     wait_good(site, owner)
     began_at = time.monotonic()
@@ -134,15 +139,23 @@ def hang(site, owner):
     assert "database system is shut down" in site.sh(owner, f"tail -3 {DATA}/log"), site.told(owner)
     print(f"planned move with a smart shutdown: {took_s:.0f} s", flush=True)
     wait_good(site, other)
-    time.sleep(30)                      # start_wait
-    site.sh(other, f"pid=$(head -1 {DATA}/postmaster.pid); kill -STOP $pid $(cat /proc/$pid/task/$pid/children)")
+    return other
+
+
+def hang(site, owner, kind, moves):
+    """The host that serves afterwards."""
+    home, = set(NODES[:2]) - {owner} if moves else {owner}
+    pid = site.sh(owner, f"head -1 {DATA}/postmaster.pid").strip()
+    site.sh(owner, HANGS[kind].format(pid=pid))
     began_at = time.monotonic()
-    site.until("the hang is noticed", lambda: site.owner(other) != other, 300)
-    noticed_s = time.monotonic() - began_at
-    site.until("the group has moved", lambda: site.owner(owner) == owner, 300)
-    print(f"hung: noticed after {noticed_s:.0f} s, online on {owner} after {time.monotonic() - began_at:.0f} s")
-    wait_good(site, owner)
-    print(site.sh(other, "sundog log -n 12"))
+    site.until("the hung server has ended", lambda: not os.path.exists(f"/proc/{site.lab.pid(owner)}/root/proc/{pid}"),
+               300)
+    ended_s = time.monotonic() - began_at
+    wait_good(site, home)
+    print(f"{kind} hung: ended after {ended_s:.0f} s, {'moved' if moves else 'restarted'}, a good answer on {home} "
+          f"after {time.monotonic() - began_at:.0f} s", flush=True)
+    assert home != owner or site.sh(owner, f"head -1 {DATA}/postmaster.pid").strip() != pid, site.told(owner)
+    return home
 
 
 if __name__ == "__main__":
