@@ -1,15 +1,18 @@
 """A server that begins to answer and then hangs, and a "could not tell" that lasts."""
+import socket
 from typing import List
 
 import pytest
 
 from sundog.link.tcp.certificate import certificate
+from sundog.monitor import postgresql
 from sundog.monitor.parts.talk import Call
 from sundog.monitor.parts.verdicts import Stalled
 from sundog.monitord.answers import Answers
 from sundog.monitord.judge import BAD, SECOND, UNSURE, Look
 from sundog.monitord.look import look
 from sundog.monitord.watch import Order, Spec
+from sundog.words import made
 from unit.monitord.test_watch import WELL, World, resource
 from unit.talkers import keeps_silent, server
 
@@ -81,3 +84,17 @@ def test_a_lasting_could_not_tell_is_a_warning_until_it_ends() -> None:
     world.answers["sql"] = WELL
     world.pass_s(10)
     assert not item.told["warning"]
+
+
+def test_a_driver_that_says_goodbye_too_late_does_not_hide_the_stall() -> None:
+    def lets_in(line: socket.socket) -> None:
+        line.sendall(b"R\0\0\0\x08\0\0\0\0")           # AuthenticationOk
+        keeps_silent(line)
+
+    class Hurried(Call):
+        def progress(self) -> None:
+            instants.append(60.0)
+    instants = [0.0]
+    with server(lets_in) as port, pytest.raises(Stalled):
+        postgresql.ask(made(postgresql.Params, {"user": "shop", "port": str(port)}),
+                       Hurried(60.0, clock=lambda: instants[-1]))

@@ -278,10 +278,10 @@ class Talk:
         return data
 
     def _timed(self, act: Callable[[], Optional[bytes]]) -> bytes:
-        self._line.settimeout(self.call.left_s(self.where, self.heard))
         try:
+            self._line.settimeout(self.call.left_s(self.where, self.heard))
             return act() or b""
-        except socket.timeout:
+        except (socket.timeout, NotTold):       # a driver's goodbye after a time-out must give the same verdict
             raise self.call.unanswered(self.where, self.heard) from None
         except OSError as error:
             # TLS 1.3 refuses a client only after the handshake.
