@@ -4,7 +4,7 @@ import os
 from typing import Annotated, Any, Dict, NamedTuple, Optional, Set, Tuple, Union
 
 from sundog.alert import ANSWER_S, Message, Partly, Refused
-from sundog.alert.parts.tls import Certificate, context
+from sundog.alert.parts.tls import Certificate, context, reason
 from sundog.config.fields import Field, Word, strangers
 from sundog.errors import SundogError
 from sundog.monitor.parts.words import Host, Port, Secret
@@ -26,6 +26,10 @@ class Recipient(Field):
         name, at, place = text.rpartition("@")
         if not at or not name or not place or len(text) > 254:
             return "it is not NAME@HOST"
+        if "\n" in text or "\r" in text:
+            return "it has a line break"
+        if "@" in name:
+            return "it is more than one address"
         return strangers(name, ".!#$%&'*+-/=?^_`{|}~") or strangers(place, ".-")
 
 
@@ -39,7 +43,7 @@ class Params(NamedTuple):
     server: Annotated[Host, "the mail server"] = Host("localhost")
     port: Annotated[Optional[Port], "its TCP port", "25; 465 with `tls: direct`, 587 with `user`"] = None
     tls: Annotated[Optional[MailTls], "speak TLS, from the beginning or after a greeting",
-                   "`starttls` with `user`; else where it is offered, whoever it is"] = None
+                   "`direct` at port 465; `starttls` with `user`; else where it is offered, whoever it is"] = None
     certificate: Annotated[Certificate, "whose certificate it must show"] = Certificate("trusted")
     user: Annotated[Optional[Field], "who logs in there", "nobody"] = None
     password_file: Annotated[Optional[Secret], "a file with his password", "none"] = None
@@ -71,21 +75,29 @@ def send(p: Params, message: Message) -> None:
                                                   _said(error.smtp_error)) from None
     except smtplib.SMTPNotSupportedError as error:
         raise SundogError(f"{p.server}: {error}", "'tls: none' goes on without, also with the password") from None
+    except ssl.SSLError as error:
+        raise SundogError(f"{p.server} port {_port(p)} does not agree on TLS: {reason(error)}",
+                          "ports 25 and 587 take 'tls: starttls', port 465 takes 'tls: direct'") from None
     except (OSError, smtplib.SMTPException) as error:
-        raise SundogError(f"no mail server at {p.server}: {getattr(error, 'strerror', None) or error}") from None
+        raise SundogError(f"no mail server at {p.server} port {_port(p)}: {error.strerror or error}") from None
     later = {name for name, (code, _) in refused.items() if code < 500}
     if later:
         _HAVE[key] = {str(one) for one in p.to} - later
         raise Refused(f"{p.server} does not take mail for {', '.join(refused)} yet", _said(refused[min(later)][1]))
     _HAVE.pop(key, None)
     if refused:
-        raise Partly(f"{p.server} does not take mail for {', '.join(refused)}")
+        raise Partly(f"{p.server} does not take mail for {', '.join(refused)}, only for the others",
+                     _said(refused[min(refused)][1]))
+
+
+def _port(p: Params) -> int:
+    return int(p.port or (465 if p.tls == "direct" else 587 if p.user else 25))
 
 
 def _connected(p: Params) -> Any:
     import smtplib
-    how = p.tls or ("starttls" if p.user else "")
-    port = int(p.port or (465 if how == "direct" else 587 if p.user else 25))
+    port = _port(p)
+    how = p.tls or ("direct" if port == 465 else "starttls" if p.user else "")
     ours = os.uname().nodename          # or smtplib asks name servers who this is
     if how == "direct":
         return _logged_in(p, smtplib.SMTP_SSL(str(p.server), port, ours, timeout=ANSWER_S,

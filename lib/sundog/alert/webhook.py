@@ -3,7 +3,7 @@ import json
 from typing import Annotated, Any, NamedTuple, Optional
 
 from sundog.alert import ANSWER_S, Message, Refused
-from sundog.alert.parts.tls import Certificate, context
+from sundog.alert.parts.tls import Certificate, context, reason
 from sundog.errors import SundogError
 from sundog.monitor.parts.words import Secret, Url
 
@@ -37,8 +37,7 @@ def send(p: Params, message: Message) -> None:
         taken = 200 <= answer.status < 300
         said = b"" if taken else answer.read(_MOST_BYTES)      # a page that breaks off makes it no less taken
     except (OSError, HTTPException) as error:
-        why = getattr(error, "verify_message", None) or getattr(error, "strerror", None) or type(error).__name__
-        raise SundogError(f"{url.hostname} cannot be told: {why}") from None    # the rest of the URL may be secret
+        raise SundogError(f"{url.hostname} cannot be told: {_why(error)}") from None    # the rest of the URL may be secret
     except ValueError:                  # which quotes the token
         raise SundogError(f"the token in {p.token_file} has letters that no header can have",
                           "write it again, as one line of ASCII") from None
@@ -49,6 +48,23 @@ def send(p: Params, message: Message) -> None:
         text = " ".join("".join(c if c.isprintable() else " " for c in said.decode("utf-8", "replace")).split())
         raise (Refused if answer.status in _OF_THIS else SundogError)(
             f"{url.hostname} answers status {answer.status}", f"it says: {text[:200]}" if text else "")
+
+
+def _why(error: Exception) -> str:
+    import socket
+    import ssl
+    from http.client import BadStatusLine, RemoteDisconnected
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return f"{error.verify_message}; name its file as certificate"
+    if isinstance(error, ssl.SSLError):
+        return f"it does not agree on TLS: {reason(error)}; is the url one of http?"
+    if isinstance(error, socket.timeout):
+        return f"it has not answered within {ANSWER_S:g} s"
+    if isinstance(error, RemoteDisconnected):
+        return "it hangs up without an answer"
+    if isinstance(error, BadStatusLine):
+        return "it does not speak HTTP; correct the url's port, or write https"
+    return getattr(error, "strerror", None) or type(error).__name__
 
 
 def _line(p: Params, url: Any) -> Any:

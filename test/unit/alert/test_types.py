@@ -16,7 +16,7 @@ from sundog.kinds import ALERTS
 from sundog.link.tcp.certificate import certificate
 from sundog.words import made
 from unit.alert.mailserver import MailServer
-from unit.talkers import free_port, page, server
+from unit.talkers import free_port, page, says, server
 
 DOWN = Message("shop", "417", 0, ("down", "no-host"), "error", "db is down: no host can run it",
                "db is down\n\nCause: …\n", {"id": "417", "groups": [{"group": "db"}], "nodes": []})
@@ -71,7 +71,7 @@ def test_a_recipient_that_is_not_known_is_named_and_the_others_have_their_mail()
     mails = MailServer(refuses=("x@example.com",))
     with server(mails) as port:
         where = {"server": "127.0.0.1", "port": str(port)}
-        with pytest.raises(Partly, match="does not take mail for x@example.com"):
+        with pytest.raises(Partly, match="does not take mail for x@example.com, only for the others; it says: nobody"):
             tell("mail", to="a@example.com,x@example.com", **where)
         with pytest.raises(SundogError, match="x@example.com; it says: nobody of that name"):
             tell("mail", to="x@example.com", **where)
@@ -221,3 +221,20 @@ def test_a_relay_with_broken_tls_gets_the_mail_unless_tls_was_asked_for() -> Non
         with pytest.raises(SundogError):
             tell("mail", tls="starttls", certificate="any", **where)
     assert len(mails.mails) == 1
+
+
+def test_mail_to_port_465_begins_with_tls(monkeypatch: pytest.MonkeyPatch) -> None:
+    mails, connect = MailServer(), socket.create_connection
+    with server(mails, certificate().context) as port:
+        monkeypatch.setattr(socket, "create_connection", lambda _, *more: connect(("127.0.0.1", port), *more))
+        tell("mail", to="a@example.com", server="127.0.0.1", port="465", certificate="any")
+    assert mails.to == [["a@example.com"]]
+
+
+def test_a_receiver_of_another_protocol_is_named() -> None:
+    with server(says(*[b"220 mx ESMTP\r\n"] * 50)) as port:
+        with pytest.raises(SundogError, match=f"port {port} does not agree on TLS.*tls: starttls"):
+            tell("mail", to="a@example.com", server="127.0.0.1", port=str(port), tls="direct", certificate="any")
+        for scheme, said in (("http", "does not speak HTTP"), ("https", "does not agree on TLS")):
+            with pytest.raises(SundogError, match=said):
+                tell("webhook", url=f"{scheme}://127.0.0.1:{port}/", certificate="any")

@@ -32,3 +32,8 @@ def context(certificate: str) -> Any:
                             "it has to be there on every node, in PEM form") from None
     checking.verify_flags |= _PARTIAL_CHAIN
     return checking
+
+
+def reason(error: OSError) -> str:
+    """Why TLS has failed, without OpenSSL's codes."""
+    return str(getattr(error, "reason", None) or error).replace("_", " ").lower()
