@@ -79,8 +79,16 @@ def _result(session: Session, cluster: str, event: str, name: str, until: float)
                 raise Failed(f"{cluster}: {row['text'] if row else 'this host knows the event no more'}")
             if row["state"] == "done":
                 return str(row["text"])
-            step = f"event {event} waits: {row['text'] or f'{cluster} has not answered yet'}"
+            step = f"event {event} waits: {row['text'] or _hindrance(session, cluster)}"
             if time.monotonic() >= until:
                 raise TimedOut(step, GOES_ON)
             progress.step(step)
             time.sleep(_POLL_S)
+
+
+def _hindrance(session: Session, cluster: str) -> str:
+    """Events go in order, so only the first that waits has been tried."""
+    for one in session.control.ask(op="events", lines=1000)["events"]:
+        if (one["direction"], one["link"], one["state"]) == ("to", cluster, "waiting") and one["text"]:
+            return f"the earlier event {one['event']} is held up: {one['text']}"
+    return f"{cluster} has not answered yet"

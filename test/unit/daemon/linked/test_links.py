@@ -3,6 +3,7 @@ import asyncio
 import base64
 import os
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -188,3 +189,11 @@ def test_a_wrong_link_is_refused_with_its_cause(keys, error):
     with pytest.raises(SundogError, match=error):
         parse(SINGLE.format(name="shop", folder="/k") + f"cluster_links: {{data: {{{keys}}}}}\n", name="x",
               types={"task": Task}, files={})
+
+
+def test_an_event_behind_another_says_what_holds_that_up(monkeypatch, capsys):
+    rows = [{"direction": "to", "link": "shop", "state": "waiting", "event": event, "text": text}
+            for event, text in (("first", "no key"), ("second", ""))]
+    monkeypatch.setattr("sundog.cli.parts.session.Session.control", Mock(ask=lambda **_: {"id": "2", "events": rows}))
+    assert run(["event", "send", "shop", "second", "--timeout", "0"]) == 4
+    assert "the earlier event first is held up: no key" in capsys.readouterr().err
