@@ -176,6 +176,11 @@ class Key:
     without: str = ""
 
 
+#: Usual words for a key, in any section that has that key.
+_ALIKE = {"timeout": "within", "interval": "every", "host": "server", "server": "host", "address": "host",
+          "command": "run", "script": "run", "from": "sender"}
+
+
 @dataclass(frozen=True)
 class Section:
     """A mapping whose keys are known. `meant`: words that other products have for them."""
@@ -205,6 +210,8 @@ class Section:
     def remedy(self, key: str, report: Report, path: str) -> str:
         if key in self.meant:
             return f"did you mean '{self.meant[key]}'? {allowed(self.keys)}"
+        if _ALIKE.get(key) in self.keys:
+            return f"did you mean '{_ALIKE[key]}'? {allowed(self.keys)}"
         if key in report.elsewhere():
             place = report.elsewhere()[key]
             whole = f"{place} of the whole cluster" if path.endswith(f".{place}") else place

@@ -6,7 +6,7 @@ from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.monitor.parts.talk import Call
-from sundog.monitor.parts.verdicts import NotServed, shown
+from sundog.monitor.parts.verdicts import NotServed, NotTold, shown
 from sundog.monitor.parts.words import Certificate, Host, Pattern, Port
 
 TITLE = "any server on TCP"
@@ -33,3 +33,7 @@ def ask(p: Params, call: Call) -> str:
             return f"it says {shown(talk.until(p.expect.fits))}"
         except NotServed as error:
             raise NotServed(f"{error.what}, without '{p.expect}'") from None
+        except NotTold as error:
+            if talk.rest():             # most servers keep the connection open after another answer
+                error.what += f": it says {shown(talk.rest())}, without '{p.expect}'"
+            raise

@@ -33,6 +33,9 @@ def test_an_alert_says_whom_how_and_of_what() -> None:
 @pytest.mark.parametrize(("given", "said"), [
     ("{type: mial, to: [a@b.c]}", "did you mean 'mail'"),
     ("{type: mail}", "to"),
+    ('{type: mail, to: ["a@b\\nBcc: c@d"]}', "it has a line break"),
+    ("{type: mail, to: ['a@b, c@d']}", "it is more than one address"),
+    ("{type: mail, to: [a@b], host: mx}", "did you mean 'server'"),
     ("{type: mail, to: [a]}", "it is not NAME@HOST"),
     ('{type: mail, to: ["a@b.c\\r\\nBcc: d@e.f"]}', "it has"),
     ("{type: mail, to: [a@b.c], when: [dwon]}", "write moved or down or well or host-lost or no-host"),

@@ -47,6 +47,8 @@ def test_what_is_written_counts_and_the_rest_is_as_the_resource_has_it() -> None
 @pytest.mark.parametrize(("monitors", "said"), [
     ("page: {type: http, url: 'http://10.0.0.100/', resource: servr}", "'servr', which group web has not; did you"),
     ("db: {type: tcp, port: 5432}", "monitor db of group web is called as one of its resources; give it another name"),
+    ("page: {type: tcp, port: 80, timeout: 5s}", "did you mean 'within'"),
+    ("page: {type: tcp, port: 80, server: 10.0.0.1}", "did you mean 'host'"),
     ("page: {type: htttp, url: x}", "unknown type 'htttp'; did you mean 'http'"),
     ("page: {type: http, url: 'http://me:secret@10.0.0.100/'}", "it holds a user: write user and password_file"),
     ("page: {type: http, url: 10.0.0.100}", "it does not begin with http://HOST"),

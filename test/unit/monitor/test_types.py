@@ -1,8 +1,10 @@
 """Monitors ask small servers on loopback: good, bad, or could not tell, within their time and a few bytes."""
 import os
+import socket
 import time
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -126,3 +128,10 @@ def test_a_password_comes_from_a_file_that_is_the_hosts_own(tmp_path: Path) -> N
 def test_a_name_that_nobody_knows_makes_nothing_ill() -> None:
     found = look("tcp", 80, host="no-such-host.invalid")
     assert found.condition is UNSURE and "has no address" in found.detail
+
+
+def test_another_answer_on_a_connection_that_stays_open_is_quoted(monkeypatch: pytest.MonkeyPatch) -> None:
+    line = Mock(recv=Mock(side_effect=[b"-NOAUTH\r\n", socket.timeout()]))
+    monkeypatch.setattr("sundog.monitor.parts.talk.Talk._connected", lambda *_: line)
+    found = look("tcp", 6379, again=True, say="PING", expect="PONG")
+    assert found.condition == UNSURE and "it says '-NOAUTH', without 'PONG'" in found.detail
