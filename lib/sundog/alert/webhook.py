@@ -37,7 +37,7 @@ def send(p: Params, message: Message) -> None:
         taken = 200 <= answer.status < 300
         said = b"" if taken else answer.read(_MOST_BYTES)      # a page that breaks off makes it no less taken
     except (OSError, HTTPException) as error:
-        raise SundogError(f"{url.hostname} cannot be told: {_why(error)}") from None    # the rest of the URL may be secret
+        raise SundogError(f"{url.hostname} cannot be told: {_why(error)}") from None    # the URL's path may be secret
     except ValueError:                  # which quotes the token
         raise SundogError(f"the token in {p.token_file} has letters that no header can have",
                           "write it again, as one line of ASCII") from None
