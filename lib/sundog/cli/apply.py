@@ -14,7 +14,7 @@ from sundog.solaris.log import harmless
 
 
 @click.command(epilog=EXITS)
-@click.argument("file", type=click.Path())
+@click.argument("file", type=click.Path(), callback=changes.exported_file)
 @click.option("--into", default=DIRECTORY, show_default=True, metavar="DIRECTORY",
               help="Where to lay it down if no coordinator runs on this host.")
 @click.option("--base", type=click.IntRange(1), metavar="VERSION",

@@ -9,6 +9,7 @@ from sundog.cli.group import goes_on, wait_for
 from sundog.cli.parts import show
 from sundog.cli.parts.durations import seconds
 from sundog.cli.parts.loads import load
+from sundog.cli.parts.overview import set_aside
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.wait import Aim
 
@@ -40,7 +41,8 @@ def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
         session.say(text(planned), None)
     asks = not session.json and sys.stdin.isatty()
     if not planned["moves"]:
-        last = "No move would even out the load."
+        notes = [f"note: {line}" for line in set_aside(session.control.status())]
+        last = "\n".join(["No move would even out the load.", *notes])
     elif dry_run or not (yes or (asks and click.confirm("Move them now?", err=True))):
         last = "Nothing was moved; 'sundog balance --yes' does it."
     else:

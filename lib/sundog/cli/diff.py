@@ -6,7 +6,7 @@ from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 
 
 @click.command(epilog=EXITS)
-@click.argument("file", type=click.Path())
+@click.argument("file", type=click.Path(), callback=changes.exported_file)
 @click.option("-u", "--unified", is_flag=True, help="Also show the lines that differ.")
 @changes.checking
 @json_option

@@ -194,6 +194,9 @@ def ask(session: Session, request: str, group: str, node: str, anyway: bool) -> 
     try:
         return session.control.request(f"{request}-anyway" if anyway else request, group, node)
     except Refused as refused:
+        if "it is suspended" in refused.what or "it is drained" in refused.what:
+            remedy = maintenance.resuming(session.control.status(), [group], node)
+            raise Refused(refused.what, remedy or refused.remedy) from refused
         if not anyway or "is no request" not in refused.what:
             raise
     return session.control.request(request, group, node)
@@ -205,8 +208,10 @@ def operate(session: Session, request: str, words: Sequence[str], dry_run: bool,
     if len(words) == 1 and not is_pattern(words[0]) and not dry_run:
         carry_out(session, request, words[0], node, timeout, anyway)
         return
-    before = session.control.status()["groups"]
-    aims = [Aim(request, name, node, before[name]) for name in matching(words, before)
+    status = session.control.status()
+    before = status["groups"]
+    hosts = () if request == "offline" else status["nodes"]
+    aims = [Aim(request, name, node, before[name]) for name in matching(words, before, hosts)
             if request != "move" or name in words or before[name]["state"] != "offline"]
     if not aims:
         raise Failed(f"no group that matches {' '.join(words)} is running", "see 'sundog status'")
@@ -263,7 +268,8 @@ def carry_out(session: Session, request: str, group: str, node: str, timeout: Op
         session.say(text or f"{group}: {request} accepted", {"ok": True, "group": group, "text": text})
         return
     with session.control.open(op="watch") as lines:
-        before = session.control.status()["groups"].get(group)
+        earlier = session.control.status()["groups"]
+        before = earlier.get(group)
         if before is None:
             raise Failed(f"there is no group {group}", "see 'sundog status'")
         ask(session, request, group, node, anyway)
@@ -272,8 +278,11 @@ def carry_out(session: Session, request: str, group: str, node: str, timeout: Op
     took = time.monotonic() - begin
     if not end.ok:
         raise Failed(end.text, end.remedy or f"see 'sundog explain {group}' and 'sundog log'")
-    now = session.control.status()["groups"].get(group, {})
-    session.say(f"{end.text}, after {took:.1f} s", {
+    later = session.control.status()["groups"]
+    now = later.get(group, {})
+    others = [f"meanwhile {name} went offline: {one['why']}" for name, one in later.items() if request == "offline"
+              and name != group and one["state"] == "offline" and earlier.get(name, {}).get("state") == "online"]
+    session.say("\n".join([f"{end.text}, after {took:.1f} s", *others]), {
         "ok": True, "group": group, "state": now.get("state"), "owner": now.get("owner"), "elapsed_s": round(took, 3)})
 
 

@@ -1,11 +1,13 @@
 """`sundog log`: what coordinators decided and saw, from their journals; and a line of the operator's own."""
 from datetime import datetime
+from difflib import get_close_matches
 from typing import Optional, Sequence
 
 import click
 
 from sundog.cli.parts import journals, names, show
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session, until_interrupted
+from sundog.codes import CODES
 from sundog.config.fields import BadValue
 from sundog.incident import entries
 from sundog.incident.entries import SEVERITIES, Choice
@@ -62,12 +64,13 @@ def command(session: Session, lines: Optional[int], follow: bool, advice: bool, 
         if len(groups) > 1 or any((nodes, codes, since, until, files, follow, hosts, grep, say and text)):
             raise click.UsageError("one text is written, with --severity and one --group; --grep searches for a text")
         written = session.control.note(say or text or "", (severity or SEVERITIES[0]).lower(), "".join(groups))
-        session.say(written, {"ok": True, "text": written})
+        session.say(written if say else f"written into the journal: {written}", {"ok": True, "text": written})
         return
     if files and follow:
         raise click.UsageError("--follow follows the coordinators, and --file reads a file")
     if local and hosts:
         raise click.UsageError("give --local or --host, not both")
+    cut_unasked = lines is None and not follow
     if lines is None:
         lines = entries.MOST_LINES if since else 20
     choice = Choice(tuple(groups), tuple(nodes), tuple(code.upper() for code in codes), (severity or "").lower(),
@@ -84,3 +87,8 @@ def command(session: Session, lines: Optional[int], follow: bool, advice: bool, 
             session.say(show.entry(entry) + to_do, entry)
         if not told and choice and not session.json:
             click.echo("sundog: no line of the journal fits", err=True)
+            for code in (code for code in choice.codes if code not in CODES):
+                meant = "".join(f"; did you mean {one}?" for one in get_close_matches(code, list(CODES), 1))
+                click.echo(f"sundog: there is no code {code!r}{meant}", err=True)
+        if told == lines and cut_unasked and choice and not session.json:
+            click.echo(f"sundog: these are the last {told} lines that fit; -n and --until reach earlier ones", err=True)

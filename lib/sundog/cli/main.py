@@ -6,7 +6,7 @@ import os
 import sys
 from contextlib import closing
 from importlib import import_module
-from typing import Any, List, Mapping, Optional, Sequence
+from typing import Any, List, Mapping, Optional, Sequence, Tuple
 
 import click
 
@@ -34,6 +34,18 @@ class Lazy(click.Group):
             return None
         command: click.Command = import_module(SUBCOMMANDS[cmd_name]).command
         return command
+
+    def resolve_command(self, ctx: click.Context,
+                        args: List[str]) -> Tuple[Optional[str], Optional[click.Command], List[str]]:
+        word = args[0]
+        if word not in SUBCOMMANDS and not word.startswith("-") and not ctx.resilient_parsing:
+            from difflib import get_close_matches
+            meant = [f"{name} {word}" for name in SUBCOMMANDS
+                     if word in getattr(self.get_command(ctx, name), "commands", ())]
+            hint = " or ".join(f"'sundog {one}'" for one in meant or get_close_matches(word, list(SUBCOMMANDS), 1, 0.8))
+            if hint:
+                ctx.fail(f"No such command {word!r}. Did you mean {hint}?")
+        return super().resolve_command(ctx, args)
 
 
 def version(context: click.Context, _: click.Parameter, value: bool) -> None:

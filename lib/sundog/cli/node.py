@@ -99,7 +99,8 @@ def remove(session: Session, name: str) -> None:
 
 @command.command(epilog=EXITS)
 @click.argument("name", shell_complete=names.nodes)
-@maintenance.reason
+@click.option("--reason", metavar="TEXT", callback=maintenance.said,
+              help="Why; shown in every status until it is over. Required, except with --dry-run.")
 @click.option("--for", "for_s", default="", metavar="DURATION", callback=maintenance.lasting,
               help="When it ends by itself; without it, with 'sundog node resume'.")
 @click.option("-n", "--dry-run", is_flag=True, help="Only say which group would go where, and which would stay.")
@@ -112,12 +113,15 @@ def drain(session: Session, name: str, reason: str, for_s: int, dry_run: bool, w
 
     \b
     Examples:
+      sundog node drain n1 --dry-run
       sundog node drain n1 --reason patching
       sundog node drain n1 --reason patching --for 4h --no-wait
     """
     if dry_run:
         previews.show_drain(session, name)
         return
+    if not reason:
+        raise click.UsageError("Missing option '--reason'.")
     with goes_on(f"the drain of {name}"):
         maintenance.drain(session, name, reason, for_s, timeout if wait else None)
 

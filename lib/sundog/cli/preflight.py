@@ -4,6 +4,7 @@ from typing import Sequence
 import click
 
 from sundog.cli.parts import names, show
+from sundog.cli.parts.overview import set_aside
 from sundog.cli.parts.patterns import matching
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.control.client import TEST_S
@@ -27,7 +28,8 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
       sundog preflight
       sundog preflight 'web*' --node n2
     """
-    chosen = matching(groups, session.control.status()["groups"])
+    status = session.control.status()
+    chosen = matching(groups, status["groups"], status["nodes"])
     rows = session.ask(TEST_S, op="preflight", groups=chosen, node=node)["preflight"]
     standbys = [one for one in rows if one["state"] != "active"]
     ready = sum(one["state"] == "ready" for one in standbys)
@@ -35,5 +37,6 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
         (one["group"], one["node"], one["state"], "; ".join(one["problems"]) or "-")
         for one in sorted(rows, key=lambda one: not one["problems"])])
     summary = f"{ready} of {len(standbys)} standbys are ready" if standbys else "there is no standby"
-    session.say(f"{table}\n{summary}", {"ok": ready == len(standbys), "preflight": rows})
+    notes = [f"note: {line}" for line in set_aside(status)]
+    session.say("\n".join([table, summary, *notes]), {"ok": ready == len(standbys), "preflight": rows})
     return 0 if ready == len(standbys) else FAILED

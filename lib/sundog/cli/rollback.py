@@ -43,4 +43,7 @@ def command(session: Session, version: Optional[int], listed: bool, dry_run: boo
         return changes.show_only(session, change, unified=True)
     stop = changes.agreed(session, change, f"configuration {words['version']}", yes)
     changes.report(session, changes.carry_out(session, op="rollback", **words, stop=stop))
+    if not session.json and not change["same"]:
+        session.say(f"it is a copy of configuration {words['version']}; another 'sundog rollback' returns to {base}",
+                    None)
     return 0

@@ -59,7 +59,10 @@ def reset(session: Session, group: str) -> None:
       sundog timeouts reset db
     """
     text = stretched(session, 1, 0, group)
-    session.say(text, {"ok": True, "text": text})
+    others = [one for one in session.control.status().get("maintenance", ())
+              if "factor" in one and one["group"] != group]
+    session.say("\n".join([text, *(f"note: {line}" for line in maintenance({"maintenance": others}))]),
+                {"ok": True, "text": text})
 
 
 @command.command(epilog=EXITS)

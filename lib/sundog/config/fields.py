@@ -329,7 +329,7 @@ class Quantity(Field):
         number, unit = cls.split_unit(text)
         whole, dot, part = number.partition(".")
         if not whole or not set(whole + part) <= DIGITS or (dot and not part):
-            return "it does not begin with a number"
+            return "it is not one number with one unit" if text[:1] in DIGITS else "it does not begin with a number"
         if len(number) > 12:
             return "the number is too long"
         if not unit:

@@ -65,6 +65,12 @@ def test_a_day_of_changes(tmp_path):
         types(move)
         assert "10.142.0.101" in site.sh("n2", "ipadm show-addr")
         assert "10.142.0.101" not in site.sh("n1", "ipadm show-addr")
+        timeline, asked = map(types, commands("Look back at a move"))
+        assert "from n1 to n2" in timeline and "root asks: move web" in asked
+        here, there = commands("See what runs where")
+        assert "this is n2" in types(here) and "told by n2" in site.sh("n1", there)
+        archive = types(*commands("Tell support")).split()[0]
+        assert "cluster.yaml" in types(f"tar tzf {archive}")
 
         for line in commands("Configure the next cluster"):
             types(line.replace("10.0.0.", "10.142.0."))

@@ -1,4 +1,5 @@
 """What `diff`, `apply` and `rollback` share: showing a change, asking the operator, and putting it in force."""
+import os
 import sys
 import time
 from dataclasses import replace
@@ -31,6 +32,11 @@ def checking(handler: Callable[..., Any]) -> Callable[..., Any]:
 
 def confirming(handler: Callable[..., Any]) -> Callable[..., Any]:
     return click.option("--yes", is_flag=True, help="Do not ask; stop and restart the groups that need it.")(handler)
+
+
+def exported_file(context: click.Context, argument: click.Parameter, path: str) -> str:
+    """The directory that 'sundog export' wrote stands for its cluster.yaml."""
+    return os.path.join(path, "cluster.yaml") if path and os.path.isdir(path) else path
 
 
 def from_file(session: Session, file: str) -> Tuple[Cluster, Optional[int]]:

@@ -1,6 +1,6 @@
 """What `suspend`, `resume`, `node drain` and their kin have in common: the options, and the wait."""
 import time
-from typing import Any, Callable, Dict, List, Mapping, Set, Tuple
+from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Set, Tuple
 
 import click
 
@@ -25,7 +25,9 @@ def lasting(context: click.Context, option: click.Parameter, value: str) -> int:
     return int(for_s)
 
 
-def said(context: click.Context, option: click.Parameter, value: str) -> str:
+def said(context: click.Context, option: click.Parameter, value: Optional[str]) -> str:
+    if value is None:
+        return ""
     if not value.split():
         raise click.BadParameter("say why, for those who read 'sundog status' meanwhile", context, option)
     return " ".join(value.split())
@@ -83,8 +85,7 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
                 stays = staying(session, node, left)
                 if stays:
                     raise Failed(f"{node} takes no group any more, but no other host has {'; '.join(stays)}",
-                                 "'sundog group move GROUP --anyway' insists where somebody uses it, 'sundog group "
-                                 "offline GROUP' stops it")
+                                 ways_on(session.control.status(), node, left))
                 quiet_since = now
             answer = lines.next(0.5)
             left = moving(answer["status"], node, there) if answer and "status" in answer else left
@@ -94,6 +95,22 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
     end = f"for {age(for_s)}" if for_s else f"until 'sundog node resume {node}'"
     session.say(f"{node} is empty, after {took:.1f} s, and stays so {end}",
                 {"ok": True, "text": text, "node": node, "elapsed_s": round(took, 3)})
+
+
+def ways_on(status: Mapping[str, Any], node: str, left: Mapping[str, Tuple[str, str]]) -> str:
+    """The remedy for a drain that has left groups behind."""
+    in_use = any(why.startswith(kept("")) for _, why in left.values())
+    return "; ".join(filter(None, (
+        resuming(status, left), "'sundog group move GROUP --anyway' insists where somebody uses it" if in_use else "",
+        f"'sundog group offline GROUP' stops it; 'sundog node resume {node}' ends the drain")))
+
+
+def resuming(status: Mapping[str, Any], groups: Iterable[str], node: str = "") -> str:
+    """The remedy for maintenance that holds these groups or that node; "" if none does."""
+    commands = {"the cluster": "resume", f"node {node}": f"node resume {node}",
+                **{f"group {name}": f"group resume {name}" for name in groups}}
+    due = [f"'sundog {commands[one['what']]}'" for one in status.get("maintenance") or () if one["what"] in commands]
+    return f"the maintenance ends with {' and '.join(due)}" if due else ""
 
 
 def is_at(group: Mapping[str, Any], node: str) -> bool:

@@ -115,11 +115,25 @@ def wrong(status: Status, alone: Alone) -> List[str]:
               and not (outside and node["state"] == "unknown")),
             *(f"{name}: link {link} {state}" for name, node in status["nodes"].items() if node["state"] == "up"
               for link, state in (node.get("links") or {}).items() if state in ("lost", "down")),
-            *sick(status), *failures(status),
+            *not_emptied(status), *sick(status), *failures(status),
             *together((name, f"no other host could take it: {why}") for name, why in alone.items()),
             *together((name, f"{group['misplaced']}; see 'sundog balance'") for name, group in of_groups
                       if group.get("misplaced")),
             *fence_troubles(status), *dropped(status)]
+
+
+def not_emptied(status: Status) -> List[str]:
+    """An operator who reads only "drained" reboots the host under its groups."""
+    drained = {one["what"] for one in status.get("maintenance") or () if one["done"] == "drained"}
+    return together((name, f"still on {group['owner']}, which is drained") for name, group in status["groups"].items()
+                    if group["state"] == "online" and f"node {group['owner']}" in drained)
+
+
+def set_aside(status: Status) -> List[str]:
+    """The maintenance that keeps groups from moving."""
+    kinds = ("the cluster", "group ", "node ")
+    return maintenance({"maintenance": [one for one in status.get("maintenance") or ()
+                                        if one["what"].startswith(kinds)]})
 
 
 def trouble(group: Mapping[str, Any]) -> str:

@@ -82,4 +82,6 @@ def hopeless(explained: Mapping[str, Any]) -> Optional[End]:
     if explained["state"] != "offline" or any(one["verdict"] in ("chosen", "fits") for one in verdicts):
         return None
     reasons = "; ".join(f"{one['node']}: {one['verdict']}" for one in verdicts)
-    return End(False, f"{explained['group']} stays offline, no node can take it ({reasons})")
+    return End(False, f"{explained['group']} stays offline, no node can take it ({reasons})",
+               f"it starts by itself as soon as one can, unless you type 'sundog group offline {explained['group']}'; "
+               f"see 'sundog explain {explained['group']}' and 'sundog log'")

@@ -22,7 +22,8 @@ async def request(call: Call, request: str, group: str, node: str, by: str) -> A
 
 async def maintain(call: Call, request: str, group: str, node: str, reason: str, by: str, for_s: int,
                    fail_over: bool) -> Answer:
-    call.asked(by, f"{request} {f'node {node}' if node else group}", group)
+    verb = "drain" if node and request == "suspend" else request
+    call.asked(by, f"{verb} {f'node {node}' if node else group or 'the cluster'}", group)
     now = int(time.time())
     entry = Upkeep(one_line(reason), one_line(by) or "a program", now, now + for_s if for_s else 0, fail_over)
     return await call.daemon.request(request, group, node, "", upkeep.words(entry))

@@ -21,7 +21,8 @@ async def stretch(call: Call, factor: float, for_s: int, group: str, reason: str
         raise BadRequest(f"there is no group {one_line(group)}", "sundog status lists the groups")
     if call.daemon.node.ledger.format < formats.SECOND:
         raise NotPermitted(*TOO_EARLY)
-    call.asked(by, f"stretch time-outs {factor:g} times {group}", group)
+    what = f"time-outs of {group}" if group else "time-outs"
+    call.asked(by, f"reset {what}" if factor == 1 else f"stretch {what} {factor:g} times", group)
     if factor == 1:
         return await call.daemon.request(retiming.UNSTRETCH, group)
     now = int(time.time())

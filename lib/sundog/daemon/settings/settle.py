@@ -194,6 +194,9 @@ class Settlement:
                                 "upgrade the other hosts first") from refused
 
     def must_be_possible(self, change: Diff, new: Cluster) -> None:
+        if new.name != self.cluster.name:
+            raise ConfigProblem(f"the file is for cluster {new.name}, and this is cluster {self.cluster.name}",
+                                f"apply it on a host of {new.name}; a name cannot change while the cluster runs")
         if self.name not in new.nodes:
             raise ConfigProblem(f"{self.name}, this host, is not among its nodes", "apply it on a node that stays")
         unknown = [name for name, member in self.ledger().members.items()
