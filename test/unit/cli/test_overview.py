@@ -34,6 +34,15 @@ def test_forty_groups_fit_a_terminal_and_what_is_wrong_comes_first():
     assert sum(line.startswith("shop") for line in bare(overview(told, {}, TERMINAL, every=True))) == 40
 
 
+def test_groups_of_a_host_that_is_down_are_not_counted_as_well():
+    told = forty(shop7=group(owner="n3"))
+    told["nodes"]["n3"]["state"] = "down"
+    text = overview(told, {}, TERMINAL)
+    assert "shop7: may not be serving: n3 is down" in text and "39 more groups are online and well" in text
+    told["nodes"]["n3"]["detached"] = True
+    assert "may not be serving" not in overview(told, {}, TERMINAL)
+
+
 def test_a_pipe_has_every_group_on_one_line_with_all_that_is_to_say():
     text = overview(forty(), {}, Page())
     assert "\x1b" not in text and sum(line.startswith("shop") for line in text.splitlines()) == 40

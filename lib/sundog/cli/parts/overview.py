@@ -92,7 +92,8 @@ def groups(status: Status, on: Page, room: int) -> List[str]:
         rows = [(*row[:4], show.count(group), row[5]) for row, group in zip(rows, status["groups"].values())]
     more = 0
     if room and len(rows) > room:
-        kept = [row for row, group in zip(rows, status["groups"].values()) if not well(group)]
+        kept = [row for row, group in zip(rows, status["groups"].values())
+                if not well(group) or unheard(status, group)]
         more, rows = len(rows) - len(kept), kept
     told = f"{more} {'more ' if rows else ''}groups are online and well: 'sundog status --all' has a line for each"
     return [*(show.table(show.GROUP_HEAD, rows, on, cut=True).split("\n") if rows or not more else []),
@@ -109,7 +110,7 @@ def wrong(status: Status, alone: Alone) -> List[str]:
     outside = status["nodes"].get(status["node"], {}).get("state") == "out"
     lost = [] if status.get("leader") else [f"{status['node']} hears no leader: what it shows of other hosts may be "
                                             "old; ask one of them, too"]
-    return [*lost, *together((name, trouble(group)) for name, group in of_groups),
+    return [*lost, *together((name, unheard(status, group) or trouble(group)) for name, group in of_groups),
             *(f"{name}: {'not in the cluster' if node['state'] == 'out' else node['state']} for "
               f"{show.age(node.get('since_s'))}" for name, node in status["nodes"].items() if node["state"] != "up"
               and not (outside and node["state"] == "unknown")),
@@ -134,6 +135,13 @@ def set_aside(status: Status) -> List[str]:
     kinds = ("the cluster", "group ", "node ")
     return maintenance({"maintenance": [one for one in status.get("maintenance") or ()
                                         if one["what"].startswith(kinds)]})
+
+
+def unheard(status: Status, group: Mapping[str, Any]) -> str:
+    """The ledger has a group online until it is taken over, which a stretch or a fence can put off for long."""
+    owner = status["nodes"].get(group.get("owner"), {})
+    silent = group["state"] == "online" and owner.get("state") == "down" and not owner.get("detached")
+    return f"may not be serving: {group['owner']} is down" if silent else ""
 
 
 def trouble(group: Mapping[str, Any]) -> str:

@@ -16,6 +16,8 @@ def about(seconds: Optional[float]) -> str:
 
 def show_previews(session: Session, aims: Sequence[Aim]) -> None:
     """Each group is judged as if it were the only one."""
+    if len(aims) > 1 and aims[0].request != "offline" and not session.json:
+        click.echo("note: each group is judged alone; taken together they may not fit, or go elsewhere", err=True)
     _show(session, [session.control.ask(op="preview", group=aim.group, request=aim.request, node=aim.node)["preview"]
                     for aim in aims])
 

@@ -100,11 +100,18 @@ class Restart:
             left = {name: why for name, why in verdicts.items() if why is not None}
             if not all(left.values()):
                 moved_at = loop.time()
-            if not left or loop.time() > moved_at + _LASTS * self._daemon.cluster.timing.timeout_s \
+            if all(self._failed_everywhere(name, entries[name]) and why for name, why in left.items()) \
+                    or loop.time() > moved_at + _LASTS * self._daemon.cluster.timing.timeout_s \
                     or loop.time() > began_at + WITHIN_S:
                 return {name: why or f"it is still {entries[name].state} after {WITHIN_S:g} s"
                         for name, why in left.items()}
             await asyncio.sleep(_LOOK_S)
+
+    def _failed_everywhere(self, name: str, entry: GroupEntry) -> bool:
+        """No lag explains that, and the group is down until the operator hears of it."""
+        failed = {one.node for one in entry.failures if one not in self._before[name].failures}
+        group = self._daemon.settlement.cluster.groups.get(name)
+        return group is not None and failed >= set(group.nodes)
 
 
 def _stopped(entry: GroupEntry) -> Optional[str]:

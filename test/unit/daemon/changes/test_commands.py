@@ -129,7 +129,7 @@ def test_a_rollback_brings_back_a_group_that_the_change_has_broken_everywhere(pl
         raise SundogError("it does not start")
 
     async def scene(cluster, ann):
-        monkeypatch.setattr(restart, "_LASTS", 1)
+        monkeypatch.setattr(restart, "_LASTS", 1000)    # a failure on every node is told without this wait
         for machine in cluster.machines:
             machine.smf.enable, machine.smf.stop_directly = refuse, lambda *_: None
         told = await ann.reads("apply", ann.file(cluster.text("/bin/broken")), "--yes")
