@@ -5,7 +5,8 @@ have acted, the outcome is UNDECIDED. An answer slower than the other limit is t
 """
 from typing import Any, Dict, Iterable, List, NamedTuple, Optional, Tuple
 
-from sundog.config.model import Steps
+from sundog.config.model import Monitor, Steps
+from sundog.kinds import MONITORS
 from sundog.monitor import PATIENT
 from sundog.monitord import history
 from sundog.monitord.history import Sample
@@ -70,8 +71,19 @@ def _bad_answers(count: int) -> str:
     return "a bad answer" if count == 1 else f"{count} bad answers in a row"
 
 
-def actions(failures: Iterable[Failure], steps: Steps, window_s: float) -> List[Dict[str, Any]]:
-    """Each failure of all hosts with the recovery step that it would have had, if a standby was ready."""
+def acting(monitor: Monitor, beside: Iterable[Monitor]) -> Tuple[Monitor, bool]:
+    """Whose recovery follows its failure, its own or a combination's; and whether that failure alone is enough."""
+    combinations = [(one, MONITORS.module(one.type).needed(one.params) >= len(one.members))
+                    for one in beside if monitor.name in one.members]
+    return max(combinations, key=lambda pair: pair[1], default=(monitor, True))
+
+
+def actions(failures: Iterable[Failure], steps: Steps, window_s: float, member_of: str = "") -> List[Dict[str, Any]]:
+    """Each failure of all hosts with the recovery step that it would have had, if a standby was ready.
+
+    `member_of`: the combination that acts only when other members fail too.
+    """
+    unless = f"; {member_of} acts only if other members are bad too" if member_of else ""
     restarts: List[Failure] = []
     moves: List[Failure] = []
     told = []
@@ -79,7 +91,7 @@ def actions(failures: Iterable[Failure], steps: Steps, window_s: float) -> List[
         restarts = [old for old in restarts if one.time < old.time + steps.restart_window_s]
         moves = [old for old in moves if one.time < old.time + window_s]
         action = steps.final
-        if not one.decided:
+        if member_of or not one.decided:
             action = UNDECIDED
         elif sum(old.node == one.node for old in restarts) < steps.restarts:
             action = "restart"
@@ -87,7 +99,7 @@ def actions(failures: Iterable[Failure], steps: Steps, window_s: float) -> List[
         elif len(moves) < steps.moves:
             action = "move"
             moves.append(one)
-        told.append({"time": one.time, "node": one.node, "why": one.why, "action": action})
+        told.append({"time": one.time, "node": one.node, "why": one.why + unless, "action": action})
     return told
 
 

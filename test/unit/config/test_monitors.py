@@ -4,6 +4,7 @@ import pytest
 from sundog.config.diff import diff
 from sundog.config.load import Reading, examine
 from sundog.config.model import Monitor, Steps, Watch
+from sundog.monitord import replay
 from sundog.resource import parameters
 from unit.two_nodes import TWO
 
@@ -81,3 +82,14 @@ def test_a_monitor_that_asks_from_inside_a_zone_is_for_that_zone() -> None:
 def test_a_password_in_the_command_of_a_monitor_is_warned_of() -> None:
     said = [str(one) for one in read("ask: {type: command, run: /opt/ask --password hunter2}").problems]
     assert any("web.ask: a command seems to hold a password" in one and "hunter2" not in one for one in said)
+
+
+@pytest.mark.parametrize(("kind", "action"), [("all", "move"), ("any, least: 2", "move"), ("any", "undecided")])
+def test_a_member_is_replayed_with_the_recovery_of_its_combination(kind: str, action: str) -> None:
+    cluster = read("a: {type: tcp, port: 1}, b: {type: tcp, port: 2}, "
+                   f"both: {{type: {kind}, of: [a, b], recovery: {{restarts: 0}}}}").cluster
+    assert cluster is not None
+    monitors = cluster.groups["web"].monitors
+    acting, alone = replay.acting(monitors[0], monitors)
+    told, = replay.actions([replay.Failure(0, "bad")], acting.steps, 600, "" if alone else acting.name)
+    assert told["action"] == action

@@ -126,16 +126,16 @@ async def monitor_replay(call: Call, group: str, monitor: str, within_s: float, 
     own = call.daemon.queries.run("replayed", **_stored(call, group, found, since_s), settings=settings)
     if here:
         return {"ok": True, **await own}
-    steps = found.steps if group and len(hosts) > 1 else replace(found.steps, moves=0)
+    acting, alone = replay.acting(found, _configured(call, group))
+    steps = acting.steps if group and len(hosts) > 1 else replace(acting.steps, moves=0)
     if not group and not steps.script:
         steps = replace(steps, restarts=0)
-    if any(monitor in one.members for one in _configured(call, group)):
-        steps = replace(steps, restarts=0, moves=0, final="nothing")
     answers, unreached = await _gathered(call, own, hosts, SPARE_S, op="monitor-replay", group=group, monitor=monitor,
                                          within_s=within_s, tries=tries, since_s=since_s)
     present, proposed = ({"within_s": limit_s, "tries": count, "failures": replay.actions(
         (replay.Failure(*one)._replace(node=node) for node, answer in answers.items()
-         for one in answer["failures"][at]), steps, steps_window_s)} for at, (limit_s, count) in enumerate(settings))
+         for one in answer["failures"][at]), steps, steps_window_s, "" if alone else acting.name)}
+        for at, (limit_s, count) in enumerate(settings))
     return {"ok": True, "answers": sum(one["answers"] for one in answers.values()), "unreached": unreached,
             "first": min((one["first"] for one in answers.values() if one["first"]), default=None),
             "slowest_s": max(one["slowest_s"] for one in answers.values()), "present": present, "proposed": proposed}
