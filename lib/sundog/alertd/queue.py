@@ -5,6 +5,7 @@ What is told of an incident tells all of it, so that only the latest of those th
 import contextlib
 import json
 import os
+import time
 from typing import Any, Dict, List, Mapping, NamedTuple, Set
 
 from sundog.alert import STATE, Message
@@ -73,8 +74,15 @@ class Queue:
         waiting = self.items()
         return [{"alert": name, "type": one.type, "when": list(one.when), "groups": list(one.groups),
                  "waiting": sum(item.alert == name for item in waiting),
-                 "trouble": next((item.error for item in waiting if item.alert == name and item.error), "")}
+                 "trouble": next((item.error for item in waiting if item.alert == name and item.error), ""),
+                 "held": self._held(name, waiting)}
                 for name, one in alerts.items()]
+
+    def _held(self, alert: str, waiting: List[Item]) -> int:
+        """How many wait only because the same was told lately."""
+        sent, now = self._sent(alert), time.time()
+        return sum(item.alert == alert and item.message.incident != STATE and sent.get(item.news, (0.0, 0))[0] > now
+                   for item in waiting)
 
     def next(self, alert: str, now: float) -> List[Item]:
         """What may go out now, in order. What is out of date is removed."""

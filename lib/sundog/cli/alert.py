@@ -41,7 +41,8 @@ def list_alerts(session: Session) -> None:
         answer = {"ok": True, "alerts": _from_files()}
     found = answer["alerts"]
     rows = [(one["alert"], one["type"], " ".join(one["when"] + one["groups"]) or "all", str(one["waiting"]),
-             one["trouble"] or "-") for one in found]
+             one["trouble"] or (f"none; {one['held']} held back: the same was told lately" if one.get("held") else "-"))
+            for one in found]
     session.say(show.table(HEAD, rows) if rows else "there is no alert: docs/reference/alerts.md has examples",
                 answer)
 

@@ -9,6 +9,7 @@ from sundog.cli.parts import freezing, names, show
 from sundog.cli.parts.durations import seconds
 from sundog.cli.parts.maintenance import lasting
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
+from sundog.errors import SundogError
 
 HEAD = ("GROUP", "MONITOR", "TYPE", "RESOURCE", "NODE", "STATE", "FOR", "TOOK", "ANSWER")
 IN_FORCE = "/etc/sundog/cluster.yaml"
@@ -80,10 +81,23 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
         raise click.UsageError("--file and --node exclude each other: a file is tried on this host")
     answer = _ask(session, "monitor-test", monitor, node=node) if node else _tested(file or IN_FORCE, monitor)
     answer["ok"] = answer["state"] == "good"
+    owner = "" if answer["ok"] or node or not answer["group"] else _other_owner(session, answer["group"])
     _say(session, answer, [
         f"{_name(answer)}: {answer['state']} after {answer['took_s']:.3f} s: {show.printable(answer['said'])}",
-        *([f"warning: {show.printable(answer['warning'])}"] if answer["warning"] else [])])
+        *([f"warning: {show.printable(answer['warning'])}"] if answer["warning"] else []),
+        *([f"{answer['group']} runs on {owner}, not on this host: "
+           + ("try the file there" if file else f"add --node {owner}")] if owner else [])])
     return 0 if answer["ok"] else FAILED
+
+
+def _other_owner(session: Session, group: str) -> str:
+    """The host that runs it; "" if that is this one, or is not known."""
+    try:
+        status = session.control.status()
+    except SundogError:
+        return ""
+    entry = status["groups"].get(group, {})
+    return str(entry["owner"]) if entry.get("state") == "online" and entry["owner"] != status["node"] else ""
 
 
 def _tested(file: str, wanted: str) -> Plain:

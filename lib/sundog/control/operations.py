@@ -89,7 +89,8 @@ OPERATIONS: Dict[str, Operation] = {
     "timeline": Operation(COMMAND, READ, {"group": TEXT, "moves": Word("number", 10)},
                           '`"moves": [{…}]`, the oldest first; `"missing": {NODE: TEXT}`', by_group=True),
     "alerts": Operation(COMMAND, READ, {"here": Word("flag", False)},
-                        '`"alerts": [{"alert", "type", "when", "groups", "waiting", "trouble"}]`, of all hosts'),
+                        '`"alerts": [{"alert", "type", "when", "groups", "waiting", "held", "trouble"}]`, '
+                        'of all hosts; `held` of those that wait are repetitions'),
     "alert-test": Operation(COMMAND, MANAGE, {"alert": ABSENT, "by": ABSENT},
                             '`"alerts": [{"alert", "type", "ok", "error", "hint"}]`, within two minutes'),
     "alert-receipts": Operation(COMMAND, ROOT, {"nodes": Word("list", ())},

@@ -70,7 +70,7 @@ def headline(incident: Incident) -> str:
         for one in incident.groups:
             if one.state == state:
                 alike.setdefault(_fared(one), []).append(one.group)
-        parts += [f"{_listed(names)} {said}" for said, names in alike.items()]
+        parts += [f"{_listed(names)} {said if len(names) == 1 else _plural(said)}" for said, names in alike.items()]
     lost = [one.node for one in incident.nodes if not one.back]
     back = [one.node for one in incident.nodes if one.back]
     parts += [f"{_listed(lost)} {'is' if len(lost) == 1 else 'are'} lost"] if lost else []
@@ -99,7 +99,8 @@ def todo(incident: Incident) -> List[str]:
 
 def _todo(incident: Incident) -> Iterator[str]:
     if incident.finding and (incident.finding.warning or not incident.ended):
-        yield _remedy(str(incident.entries[0]["code"]))
+        name = incident.finding.name.rpartition(" ")[2]
+        yield _remedy(str(incident.entries[0]["code"])).replace("test NAME", f"test {name}")
     if incident.leaderless:
         yield _remedy("NO-LEADER")
     for one in incident.groups:
@@ -169,3 +170,8 @@ def length(away_s: float) -> str:
 def _listed(names: List[str]) -> str:
     more = len(names) - _NAMED
     return ", ".join(names) if more <= 1 else f"{', '.join(names[:_NAMED])} and {more} more"
+
+
+def _plural(said: str) -> str:
+    verb, _, rest = said.partition(" ")
+    return {"is": "are", "does": "do"}.get(verb, verb[:-1]) + " " + rest.replace("run it", "run them")

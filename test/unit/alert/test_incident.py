@@ -68,6 +68,8 @@ def test_a_group_that_no_host_can_run_and_a_cluster_without_a_leader_are_told_wh
     assert words.kinds(nowhere) == {"down", "no-host", "host-lost"}
     assert words.todo(nowhere)[0] == "'sundog explain web' has the reason of each host"
     assert (nowhere.groups[0].away_s or 0) > 10
+    two = nowhere._replace(groups=(*nowhere.groups, nowhere.groups[0]._replace(group="db")))
+    assert words.headline(two) == "web, db are down: no host can run them; n1 is lost"
     assert words.headline(until("NO-LEADER")) == "n2 hears no leader; n1 is lost"
     whole, = recorded("nowhere")
     assert words.headline(whole) == "web runs on n3; n1 is lost" and whole.ended and whole.id == nowhere.id

@@ -2,6 +2,7 @@
 import json
 from pathlib import Path
 from typing import Tuple
+from unittest.mock import Mock
 
 import pytest
 
@@ -53,3 +54,15 @@ def test_a_check_of_the_host_names_a_password_that_a_monitor_has_not_got_here() 
     assert reading.cluster is not None, reading.problems
     said = type_objections(reading.cluster, "n1")
     assert [text[:46] for text in said if "monitor" in text] == ["monitor shop-page: password file /no/such/file"]
+
+
+@pytest.mark.parametrize("here", ["n1", "n2"])
+def test_a_bad_answer_on_a_standby_says_where_the_group_runs(
+        here: str, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    status = {"node": here, "groups": {"web": {"state": "online", "owner": "n2"}}}
+    monkeypatch.setattr("sundog.cli.parts.session.Session.control", Mock(status=lambda: status))
+    monkeypatch.setattr("sundog.cli.monitor.IN_FORCE", str(tmp_path / "cluster.yaml"))
+    with server(answers(page(b"", "503 Service Unavailable"))) as port:
+        (tmp_path / "cluster.yaml").write_text(TEXT % port)
+        code, out, _ = sundog(capsys, "monitor", "test", "shop-page")
+    assert code == 1 and ("add --node n2" in out) == (here == "n1")

@@ -21,6 +21,7 @@ async def alerts(call: Call, here: bool) -> Answer:
             row = by_name.get(other["alert"])
             if row is not None:
                 row["waiting"] += other["waiting"]
+                row["held"] += other.get("held", 0)
                 row["trouble"] = row["trouble"] or other["trouble"] and f"{node}: {other['trouble']}"
     return {"ok": True, "alerts": rows,
             "missing": {node: answer["error"] for node, answer in answers.items() if not answer["ok"]}}
