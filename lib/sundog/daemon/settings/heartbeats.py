@@ -6,6 +6,7 @@ from sundog.config.diff import Diff
 from sundog.config.model import Cluster
 from sundog.config.sections import paths
 from sundog.core.lead.links import UP
+from sundog.core.lead.upkeep import TOO_EARLY
 from sundog.core.ledger import formats
 from sundog.core.ledger.ledger import Ledger
 from sundog.errors import ConfigProblem
@@ -18,7 +19,7 @@ def must_stay_in_touch(old: Cluster, new: Cluster, change: Diff, ledger: Ledger,
     sections = ", ".join(change.heartbeats)
     if sections and ledger.format < formats.SECOND:
         raise ConfigProblem(f"{sections}: cannot change while the cluster runs until all hosts have this version",
-                            "upgrade all nodes and have them join; 'sundog log' shows FORMAT then")
+                            TOO_EARLY[1])
     if sections and ledger.alone:
         raise ConfigProblem(f"{sections}: cannot change while {ledger.alone} carries on alone",
                             "bring the other host back first")

@@ -18,6 +18,7 @@ from sundog.config.sections.placement import has_rules
 from sundog.control.client import END
 from sundog.core.group import holdings
 from sundog.core.lead import requests
+from sundog.core.lead.upkeep import TOO_EARLY
 from sundog.core.ledger import formats
 from sundog.core.ledger.effects import FetchConfig
 from sundog.core.ledger.events import Configured, Event
@@ -217,7 +218,7 @@ class Settlement:
         later = later or ("there are placement rules" if has_rules(new) else "")
         if later and self.ledger().format < formats.SECOND:
             raise ConfigProblem(f"{later}, and not every node is known to run a version that has them",
-                                "upgrade all nodes and have them join; 'sundog log' shows FORMAT then")
+                                TOO_EARLY[1])
         for old in {**self.cluster.retired, **self.cluster.holders}.values():
             again = next((one.name for one in new.holders.values() if one.name != old.name
                           and replace(one, name=old.name) == old), None)
