@@ -26,6 +26,10 @@ def flags(found: List[Tuple[str, str]]) -> Dict[str, str]:
 
 
 def find(repository: Repository, pattern: str) -> List[Instance]:
+    exact = None if is_glob(pattern) else parse(pattern)
+    if exact is not None:
+        return [i for i in repository.instances()
+                if exact.instance in (None, i.name) and i.service.name == exact.service]
     return [i for i in repository.instances() if matches(pattern, i.service.name, i.name)]
 
 

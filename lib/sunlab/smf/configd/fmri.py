@@ -34,7 +34,7 @@ def parse(text: str) -> Optional[Fmri]:
 
 
 def is_glob(pattern: str) -> bool:
-    return any(c in pattern for c in "*?[")
+    return "*" in pattern or "?" in pattern or "[" in pattern
 
 
 def matches(pattern: str, service: str, instance: str) -> bool:
