@@ -7,13 +7,15 @@ from sundog.daemon.loop import Daemon
 
 WITHIN_S = 300.0
 _LOOK_S = 0.5
+#: A look costs each owner a TLS handshake and a whole status, while it is busy with the starts.
+_MORE_FOR_A_GROUP_S, _SLOWEST_S = 0.02, 3.0
 
 
 async def unstarted(daemon: Daemon, added: Mapping[str, List[str]]) -> Dict[str, str]:
     """By group, why one of its added resources has not started. A group that stops meanwhile is left out."""
     failed, waiting, until = {}, dict(added), daemon.loop.time() + WITHIN_S
     while waiting and daemon.loop.time() < until:
-        await asyncio.sleep(_LOOK_S)
+        await asyncio.sleep(min(_LOOK_S + _MORE_FOR_A_GROUP_S * len(waiting), _SLOWEST_S))
         owners = {name: owner(daemon.node.ledger, name) or "" for name in waiting}
         answers = await daemon.peers.ask_all({"op": "status"}, sorted({*owners.values()} - {"", daemon.name}))
         for name, node in owners.items():

@@ -1,5 +1,5 @@
 """What keeps a group from stopping on this host, asked of its types and of SMF's contracts. All calls block."""
-from typing import Any, Dict, List, Sequence
+from typing import Any, Dict, List, Mapping, Sequence
 
 from sundog.config.model import Group, Resource
 from sundog.errors import SundogError
@@ -10,6 +10,7 @@ from sundog.solaris.host import Host
 from sundog.solaris.storage import users
 
 ANSWER_S = 10.0                         # of a command that tells of a pool: all wait while one of them hangs
+_OURS = "svc:/system/sundog/resource/"
 _MOST = 5                               # processes that are named; the others are counted
 
 
@@ -48,12 +49,15 @@ def lingering(host: Host, group: Group) -> Dict[str, str]:
     begun = [one for one in contracts(host.run) if not one.zone and one.method != "stop"]
     pids = {one.name: [pid for contract in begun if contract.fmri == one.instance(group.name)
                        for pid in contract.members] for one in group.resources if trait(one.type, "IN_CONTRACT")}
-    return {name: named(host, those) for name, those in pids.items() if those}
+    if not any(pids.values()):
+        return {}
+    # Every group asks ps the same, so those that stop at the same time share its answer.
+    words = users.names(host.run, [pid for one in begun if one.fmri.startswith(_OURS) for pid in one.members[:_MOST]])
+    return {name: named(words, those) for name, those in pids.items() if those}
 
 
-def named(host: Host, pids: Sequence[int]) -> str:
+def named(words: Mapping[int, str], pids: Sequence[int]) -> str:
     """"process 312 (postgres)", "processes 312 (postgres), 313 (postgres)"; by their numbers where ps fails."""
-    words = users.names(host.run, pids)
     names = [f"{pid} ({words[pid]})" if pid in words else str(pid) for pid in pids[:_MOST]]
     more = f" and {len(pids) - _MOST} more" if len(pids) > _MOST else ""
     return f"process{'es' if len(pids) > 1 else ''} {', '.join(names)}{more}"

@@ -76,7 +76,8 @@ def test_what_a_command_has_left_is_named_with_its_programs(ps: Any, named: str)
 
 
 def test_of_many_processes_some_are_named() -> None:
-    said = obstacles.named(Host(lambda *_, **__: Done((), 1, "", "", False, 0.0)), range(100, 110))
+    pids = range(100, 110)
+    said = obstacles.named(obstacles.users.names(lambda *_, **__: Done((), 1, "", "", False, 0.0), pids), pids)
     assert said == "processes 100, 101, 102, 103, 104 and 5 more"
 
 
