@@ -30,7 +30,8 @@ def context(certificate: str) -> Any:
     except OSError as error:            # ssl.SSLError is one
         raise ConfigProblem(f"certificate file {certificate}: {error.strerror or error}",
                             "it has to be there on every node, in PEM form") from None
-    checking.verify_flags |= _PARTIAL_CHAIN
+    # Python 3.13 is strict by default, and then refuses many private authorities.
+    checking.verify_flags = (checking.verify_flags | _PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT
     return checking
 
 

@@ -336,7 +336,9 @@ def _context(checks: bool) -> Any:
     """Made once: it reads all certificates that this host trusts."""
     import ssl
     if checks:
-        return ssl.create_default_context()
+        context = ssl.create_default_context()
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT     # Python 3.13's default refuses what other clients accept
+        return context
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     return context
