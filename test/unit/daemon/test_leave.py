@@ -18,6 +18,8 @@ from sundog.errors import SundogError
 from unit.daemon import test_three as test_daemon_three
 from unit.daemon.test_three import Machine, Three, play
 
+pytestmark = pytest.mark.slow
+
 
 class Parts:
     """What the daemon stops and disarms, in place of the execution, failfast's deadline and its orders."""

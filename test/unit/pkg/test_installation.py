@@ -7,6 +7,8 @@ from typing import Iterator, Tuple
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 TOP = Path(__file__).parents[3]
 #: The launcher, the parts of the package and the library, as the lab installs them in a node.
 LAY = """

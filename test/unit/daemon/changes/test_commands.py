@@ -11,6 +11,8 @@ from sundog.errors import SundogError
 from unit.daemon import test_three
 from unit.daemon.test_three import Task, three
 
+pytestmark = pytest.mark.slow
+
 MORE = """  web2:
     nodes: [n2, n1]
     resources:
