@@ -1,5 +1,6 @@
 """`sundog apply`: make a configuration the cluster's; on a host where no coordinator runs, lay it down for it."""
-from typing import Optional, Tuple
+import os
+from typing import List, Optional, Tuple
 
 import click
 
@@ -46,9 +47,10 @@ def command(session: Session, file: str, into: str, base: Optional[int], yes: bo
             raise
         path = install(cluster.source, cluster.files, into)
         lacks = "" if cluster.single else without_key(cluster.key_file)
+        others = without_secrets(cluster)
         session.say(f"{lacks or f'installed {path}'}; no coordinator runs here, so {path if lacks else 'it'} takes "
-                    f"effect when that starts: {START}",
-                    {"ok": True, "installed": path, "version": None, "host": [lacks] if lacks else []})
+                    f"effect when that starts: {START}" + "".join(f"\nwarning: {text}" for text in others),
+                    {"ok": True, "installed": path, "version": None, "host": [lacks, *others] if lacks else others})
         return
     stop = changes.agreed(session, change, file, yes)
     answer = changes.carry_out(session, op="apply", **changes.texts(cluster), base_version=change["version"] or None,
@@ -87,3 +89,13 @@ def without_key(path: str) -> str:
     except ConfigProblem as error:
         return f"this host lacks the cluster's key: {error.what}; copy it from a host that has it, or {error.remedy}"
     return ""
+
+
+def without_secrets(cluster: Cluster) -> List[str]:
+    """The passwords, keys and packages that monitors, alerts and cluster links do not find on this host."""
+    from sundog import monitor
+    from sundog.cli.here.lacks import message_objections
+    host = os.uname().nodename.split(".")[0]
+    groups = [group for group in cluster.groups.values() if cluster.single or host in group.nodes]
+    monitors = [*cluster.monitors, *(one for group in groups for one in group.monitors)]
+    return [text for one in monitors for text in monitor.lacks(one)] + message_objections(cluster)

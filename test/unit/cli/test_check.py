@@ -268,6 +268,15 @@ def test_apply_without_a_coordinator_installs_the_files_here(file: Path, capsys:
         "cluster.yaml", "files/zones/web1.cfg", "zones/web1.cfg"]
 
 
+def test_the_first_apply_names_absent_passwords_and_keys(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    file.write_text(f"""{{cluster: office, mode: single,
+        monitors: {{box: {{type: imap, user: a, password_file: {file.parent}/absent}}}},
+        alerts: {{ops: {{type: mail, to: [a@b], user: a, password_file: {file.parent}/absent}}}}}}""")
+    assert sundog(file, "apply", str(file), "--into", str(file.parent / "etc")) == 0
+    out = said(capsys)[0]
+    assert "warning: monitor box: password file" in out and "warning: alert ops: password file" in out
+
+
 def test_apply_on_a_host_without_a_key_says_so_and_what_to_do(
         file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file.write_text(f"key_file: {file.parent}/key\n{GOOD}")
