@@ -113,8 +113,11 @@ def _fit(party: List[Group], order: Sequence[str], reason: str, nodes: Nodes, lo
         victims = load.victims(party, node, may_stop) if may_stop else None
         if victims:
             options.append(Choice(node, f"in place of {', '.join(victims)}", partners, tuple(victims)))
-            if not _cost(options[-1], load):
+            cost = _cost(options[-1], load)
+            if not cost:
                 break
+            # Only lower priorities can cost less, or fewer groups of this one.
+            below = cost[0] + (len(cost) > 1)
     return min(options, key=lambda one: _cost(one, load)) if options else None
 
 
