@@ -1,7 +1,7 @@
 // What can be done to a host.
 import { ask, may } from "../base/api.js";
 import { h } from "../base/dom.js";
-import { said, t } from "../base/language.js";
+import { clock, said, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { answered, button, state } from "../base/widgets.js";
@@ -30,13 +30,17 @@ export function typedName(name, ...fields) {
     fields: [...fields, { name: "typed", label: t("Type {name} to confirm", { name }), required: true }] };
 }
 
+/** The leader only accepts the order; what the devices did is in the journal. */
 function fence(cluster, node) {
+  const reports = { nodes: node, codes: "FENCED,FENCE-LEVEL,FENCE-FAILED,FENCE-WRONG,FENCE-STAYS-OFF", since: "10m", lines: 3 };
   act(cluster, {
     title: `${t("Fence")}: ${node}`, confirm: t("Fence"), text: t("Everything that runs on this host is killed at once."),
     ...typedName(node, flagField("force", t("Even if no majority of votes is left"))),
     preview: (_, now) => answered(query(now, "simulate", { fail: node }), outcome),
     command: ({ force }) => ["fence", "off", node, "--yes", force && "--force"],
     run: ({ force }) => ask(cluster.name, "fence", { request: force ? "fence-forced" : "fence", node }),
+    follow: (now, answer) => [h("p", said(answer.text)), answered(query(now, "journal", reports), ({ entries }) => entries.map((one) =>
+      h("p", h("time.muted", clock(one.time)), " ", state(one.text, one.code === "FENCED" ? "idle" : "bad"))))],
   });
 }
 
@@ -65,7 +69,8 @@ export function hostButtons(cluster, node) {
   return status.mode !== "single" && [
     may(cluster, "manage") && !maintenanceOf(status, `node ${node}`) && button(t("Drain"), () => drain(cluster, node)),
     may(cluster, "configure") && [
-      status.fence?.[node] && [button(t("Test fence devices"), () => testFence(cluster, node)), button(t("Fence"), () => fence(cluster, node))],
+      status.fence?.[node]?.some((level) => level.type !== "manual")
+        && [button(t("Test fence devices"), () => testFence(cluster, node)), button(t("Fence"), () => fence(cluster, node))],
       status.nodes[node].state !== "up" && button(t("Confirm it is off"), () => confirmOff(cluster, node)),
       button(t("Remove"), () => removeMember(cluster, "node", node))],
     h("a", { href: `${link(cluster, "what-if")}?fail=${encodeURIComponent(node)}` }, t("What if it fails?")),

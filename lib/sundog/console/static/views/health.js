@@ -1,6 +1,7 @@
 // What a status means: the state of a group or host in one word, and what is wrong with a cluster.
-import { isCurrent, live } from "../base/api.js";
+import { isCurrent, live, may } from "../base/api.js";
 import { said, t } from "../base/language.js";
+import { query } from "../base/query.js";
 import { toneOf } from "../base/widgets.js";
 
 const ORDER = ["unreachable", "critical", "degraded", "moving", "in maintenance", "healthy"];
@@ -11,6 +12,8 @@ export const byTone = (a, b) => TONES.indexOf(a) - TONES.indexOf(b);
 export const hostOf = (group) => group.state === "offline" ? null : group.owner;
 export const maintenanceOf = (status, what) => status.maintenance?.find((one) => one.what === what && !one.factor);
 export const voteAnswers = (holder) => /^(answers|stands by:|votes in place)/.test(holder.state);
+export const quorumOf = (cluster) =>
+  cluster.status && cluster.status.mode !== "single" && may(cluster, "read") && query(cluster, "quorum")?.quorum;
 const findings = (group) => Object.entries({ ...group.watch, ...group.monitors });
 
 export function groupState(status, group) {
@@ -32,7 +35,7 @@ export function hostState(status, name) {
 }
 
 /** `text` is a function, as the language may change while the status does not. */
-function* problemsOf(status) {
+function* problemsOf(status, quorum) {
   const problem = (tone, view, name, text) => ({ tone, view, name, text });
   if (!status.leader) yield problem("bad", "hosts", status.node, () => said(status.waits) || t("No leader is known."));
   for (const [name, group] of Object.entries(status.groups)) {
@@ -58,6 +61,11 @@ function* problemsOf(status) {
       if (level.error) yield problem("warn", "hosts", name, () => `${level.device}: ${said(level.error)}`);
     }
   }
+  // The status tells nothing of a lost witness or vote disk, though the next failure may then stop every group.
+  for (const [name, holder] of Object.entries((status.leader && quorum?.holders) || {})) {
+    if (voteAnswers(holder) || (holder.kind === "node" && status.nodes[name]?.state !== "up")) continue;
+    yield problem("warn", "hosts", name, () => t("its vote is missing: {why}", { why: said(holder.state) }));
+  }
   for (const text of Object.values(status.host ?? {})) {
     if (typeof text === "string" && text !== "well") yield problem("warn", "hosts", status.node, () => said(text));
   }
@@ -75,9 +83,10 @@ function wordFor({ reachable, status }, problems) {
 
 /** {word, problems}, the worst problem first. */
 export function health(cluster) {
-  if (!known.has(cluster)) {
-    const problems = cluster.status ? [...problemsOf(cluster.status)].sort((a, b) => byTone(a.tone, b.tone)) : [];
-    known.set(cluster, { problems, word: wordFor(cluster, problems) });
+  const quorum = cluster.reachable && quorumOf(cluster);
+  if (!known.has(cluster) || known.get(cluster).quorum !== quorum) {
+    const problems = cluster.status ? [...problemsOf(cluster.status, quorum)].sort((a, b) => byTone(a.tone, b.tone)) : [];
+    known.set(cluster, { quorum, problems, word: wordFor(cluster, problems) });
   }
   return isCurrent() ? known.get(cluster) : { ...known.get(cluster), word: "unknown" };
 }

@@ -6,7 +6,7 @@ import { said, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { state, toneOf } from "../base/widgets.js";
-import { groupState, hostOf, hostState, voteAnswers } from "./health.js";
+import { groupState, hostOf, hostState, quorumOf, voteAnswers } from "./health.js";
 
 const ICONS = {
   node: "M3 4h18v7H3zM3 13h18v7H3zM6.5 7.5h1M6.5 16.5h1",
@@ -79,7 +79,7 @@ function wiring(names, links, up) {
 }
 
 function votes(cluster) {
-  const quorum = may(cluster, "read") && cluster.status.mode !== "single" && query(cluster, "quorum")?.quorum;
+  const quorum = quorumOf(cluster);
   if (!quorum) return null;
   const holders = Object.entries(quorum.holders);
   const answers = ([, one]) => voteAnswers(one);
