@@ -5,10 +5,13 @@ from contextlib import AsyncExitStack, suppress
 from typing import Any, AsyncIterator, Dict, List, Mapping, Tuple
 
 from starlette.background import BackgroundTask
+from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response, StreamingResponse
 from starlette.routing import Route
 
+from sundog.config.install import FILE
+from sundog.console.builder.drafts import tolerated_error
 from sundog.console.endpoints import Answer, Local, NotSent, Unreachable, within
 from sundog.console.login.sessions import Session
 from sundog.console.openapi import description, offered
@@ -52,6 +55,10 @@ async def ask(request: Request, cluster: str, asked: Mapping[str, Any]) -> Answe
     console, user, token = console_of(request), request.state.session.user, request.state.token
     feed, name = console.feed(cluster), _checked(asked)
     origin = f"{address_of(request)} ({f'token {token.name}' if token else 'console'})"
+    if name in ("diff", "apply") and asked.get("source"):
+        wrong = await run_in_threadpool(tolerated_error, {**(asked.get("files") or {}), FILE: asked["source"]})
+        if wrong:
+            raise Refusal(409, f"{wrong['file']}:{wrong['line']}: {wrong['text']}", wrong["remedy"])
     acts, outcome = OPERATIONS[name].right != READ, "no answer"
     try:
         answer = await feed.ask({**asked, "as_user": user, "origin": origin}, ACT_WITHIN_S if acts else READ_WITHIN_S)

@@ -86,7 +86,7 @@ OPERATIONS: Dict[str, Operation] = {
         'separated by commas; `after`, for followers, is a `since` for each host', by_group=True),
     "incidents": Operation(COMMAND, READ, {"lines": Word("number", 20), "id": ABSENT, "group": ABSENT},
                            '`"incidents": [{…}]`, the oldest first'),
-    "timeline": Operation(COMMAND, READ, {"group": TEXT, "moves": Word("number", 10)},
+    "timeline": Operation(COMMAND, READ, {"group": TEXT, "moves": Word("number", 10), "here": Word("flag", False)},
                           '`"moves": [{…}]`, the oldest first; `"missing": {NODE: TEXT}`', by_group=True),
     "alerts": Operation(COMMAND, READ, {"here": Word("flag", False)},
                         '`"alerts": [{"alert", "type", "when", "groups", "waiting", "held", "trouble"}]`, '

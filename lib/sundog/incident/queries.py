@@ -24,15 +24,17 @@ def incidents(folder: str, lines: int, wanted: str = "", group: str = "") -> Ans
     if wanted and not found:
         raise ConfigProblem(f"there is no incident {quoted(wanted)}",
                             (f"the latest is {every[-1].id}; " if every else "") + "'sundog incident list' has all")
-    return {"incidents": [{**words.as_json(one), "lasted": words.lasted(one), "text": words.text(one)}
+    return {"incidents": [{**words.as_json(one), "lasted": words.lasted(one), "text": words.text(one),
+                           "late": one.late}
                           for one in found[-lines:]]}
 
 
 def timeline(folder: str, group: str, count: int, files: Sequence[str] = (), foreign: Sequence[Entry] = ()) -> Answer:
-    """`foreign`: entries of other hosts, which add the steps of resources."""
+    """`foreign`: entries of other hosts, which add the steps of resources. `gaps`: this host missed a move."""
     known = entries.merged([*_known(folder), *map(entries.read, files)])
     found = with_answers(moves(known, group), (one for one in (*known, *foreign) if one.get("group") == group))[-count:]
-    return {"moves": [with_steps(move, foreign).plain() for move in found]}
+    return {"moves": [with_steps(move, foreign).plain() for move in found],
+            "gaps": any(one.get("late") and one.get("group") == group for one in known)}
 
 
 def _known(folder: str) -> List[Sequence[Entry]]:

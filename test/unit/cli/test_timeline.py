@@ -5,6 +5,7 @@ import pytest
 
 from sundog.cli.main import run
 from sundog.daemon.groups.durations import Durations
+from sundog.daemon.operations.history import with_missed
 from sundog.incident.moves import ANSWERED, NOTICED, PASSED_ON, STARTED, STOPPED, moves, with_answers
 
 
@@ -130,3 +131,10 @@ def test_the_journal_has_how_long_each_resource_took():
     steps.ends("web", resource("zpool", "data"))
     assert steps.beside("GROUP-STOPPED", "web") == {"steps": {"zpool data": [2.0, 0.0]}}
     assert steps.beside("ASSIGNED", "web") == {}
+
+
+def test_a_host_that_was_away_adds_the_moves_that_it_missed_and_doubles_none():
+    def move(begin, target, after_s=0):
+        return {"begin": begin, "to": target, "phases": [{"kind": "started", "at_s": after_s}]}
+    own, missed = [move(0, "n1"), move(900, "n2")], move(100, "n2")
+    assert with_missed(own, [move(1, "n1"), missed, move(870, "n2", 31)]) == [own[0], missed, own[1]]

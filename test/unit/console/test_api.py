@@ -14,6 +14,7 @@ from sundog.console.login import attempts, pam
 from sundog.console.login.sessions import Sessions
 from sundog.console.settings import Token
 from sundog.control.operations import COMMAND, OPERATIONS, READ, Operation, Word
+from sunlab.demo.shop import PARTS
 from unit.console.served import PASSWORD, serve, until
 from unit.control.desk import coordinator, users
 from unit.coordinator import group
@@ -223,3 +224,10 @@ def test_a_session_ends_when_idle_and_at_last_however_busy():
 def test_pam_s_messages_are_read_as_solaris_lays_them_out():
     array = (pam.Message * 2)((4, b"hello"), (1, b"Password:"))
     assert pam.styles(2, ctypes.pointer(ctypes.cast(array, ctypes.POINTER(pam.Message))), sun=True) == [4, 1]
+
+
+def test_a_configuration_that_the_command_refuses_is_not_applied(console):
+    source = (PARTS / "cluster.yaml").read_text() + "fence:\n  n1: [{type: agent, agent: fence_own}]\n"
+    files, browser = {"zones/web1.cfg": (PARTS / "zones/web1.cfg").read_text()}, console.browser()
+    for op in ("diff", "apply"):
+        assert "fence_own is none of the agents" in browser.ask(op, source=source, files=files).json["error"]

@@ -21,7 +21,7 @@ class Change(NamedTuple):
     mine: bool
 
 
-def checked(draft: Draft) -> Dict[str, Any]:
+def checked(draft: Draft, in_force: bool = False) -> Dict[str, Any]:
     """What `sundog check` finds, each problem with its path. `values` is None while the text is no YAML."""
     missing: List[str] = []
 
@@ -31,7 +31,7 @@ def checked(draft: Draft) -> Dict[str, Any]:
             raise BadValue(f"file {quoted(name)} is not in the draft", "import it, or choose it above the text")
         return draft[name]
 
-    reading = examine(draft[FILE], name=FILE, types=parameters(), fetch=fetch)
+    reading = examine(draft[FILE], name=FILE, types=parameters(), fetch=fetch, in_force=in_force)
     try:
         root = edit.root_of(draft[FILE])
     except ConfigError:
@@ -39,6 +39,12 @@ def checked(draft: Draft) -> Dict[str, Any]:
     return {"usable": reading.cluster is not None, "values": edit.value_of(root) if root else None, "missing": missing,
             "problems": [{**one.plain(), "path": edit.path_at(root, *one.mark) if root and one.file == FILE else []}
                          for one in reading.problems]}
+
+
+def tolerated_error(draft: Draft) -> Optional[Dict[str, Any]]:
+    """An error of `sundog check` that a coordinator lets pass, because earlier versions took such files."""
+    errors = [one for one in checked(draft)["problems"] if one["severity"] == "error"]
+    return errors[0] if errors and checked(draft, in_force=True)["usable"] else None
 
 
 def difference(old: Draft, new: Draft) -> List[str]:

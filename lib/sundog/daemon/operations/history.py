@@ -17,6 +17,7 @@ MOST_NAMES = 500
 #: A host that is not in the cluster is most likely off.
 _MEMBER_S, _ABSENT_S = 8.0, 1.0
 _ASKED_OF_OUTAGES = 3
+_SKEW_S = 5.0
 _QUERIES = "sundog.incident.queries"
 
 
@@ -53,13 +54,30 @@ async def outages(call: Call, here: bool) -> Answer:
     return {"ok": True, "outages": sums}
 
 
-async def timeline(call: Call, group: str, moves: int) -> Answer:
+async def timeline(call: Call, group: str, moves: int, here: bool) -> Answer:
+    """A host that has missed moves takes them from a few others."""
     _bounded("moves", moves, 1, 1000)
     codes = ("GROUP-ONLINE", "GROUP-STOPPED", "GROUP-ANSWERS")
     told = await _gathered(call, 5 * moves, Choice((group,), codes=codes), {}, False)
     found = await call.daemon.children.call(f"{_QUERIES}:timeline", folder=_folder(call), group=group, count=moves,
                                             foreign=told["entries"])
-    return {"ok": True, "group": group, **found, "missing": told["missing"]}
+    known, peers = found["moves"], call.daemon.peers
+    asked = list(peers.up())[:_ASKED_OF_OUTAGES] if found["gaps"] and not here else []
+    request = {"op": "timeline", "group": group, "moves": moves, "here": True}
+    for answer in (await peers.ask_all(request, asked, _MEMBER_S / 2)).values():
+        known = with_missed(known, answer.get("moves", []))
+    return {"ok": True, "group": group, "moves": known[-moves:], "missing": told["missing"]}
+
+
+def with_missed(own: List[Answer], theirs: List[Answer]) -> List[Answer]:
+    """Moves by time. Hosts see one move begin at different times, so it is known by its target and last decision."""
+    def decided(move: Answer) -> float:
+        return float(move["begin"] + max(one["at_s"] for one in move["phases"] if one["kind"] != "first answer"))
+
+    seen = [(move["to"], decided(move)) for move in own]
+    missed = [move for move, at in zip(theirs, map(decided, theirs))
+              if not any(target == move["to"] and abs(at - mine) < _SKEW_S for target, mine in seen)]
+    return sorted([*own, *missed], key=lambda move: move["begin"])
 
 
 async def _gathered(call: Call, lines: int, choice: Choice, after: Dict[str, str], here: bool) -> Answer:

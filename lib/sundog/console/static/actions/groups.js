@@ -16,6 +16,7 @@ export const experience = (seconds) => seconds == null ? t("Not measured yet") :
 
 function forecast({ preview }) {
   if (preview.refusal) return banner("warn", said(preview.refusal));
+  if (preview.request === "move" && preview.from && preview.from === preview.to) return h("p", t("Nothing stops."));
   const fact = (label, value) => h("div", h("dt", label), h("dd", value));
   const obstacles = [preview, ...preview.others].flatMap((one) => one.obstacles);
   return h("dl.facts.forecast",
@@ -114,7 +115,7 @@ export function groupButtons(cluster, name) {
       : button(t("Bring online"), () => request(cluster, "online", [name])),
     (hostOf(group) || group.wanted === "online") && button(t("Take offline"), () => request(cluster, "offline", [name])),
     group.state === "online" && button(t("Restart"), () => restart(cluster, name)),
-    !maintenanceOf(status, `group ${name}`) && button(t("Suspend"), () => suspend(cluster, name)),
+    may(cluster, "manage") && !maintenanceOf(status, `group ${name}`) && button(t("Suspend"), () => suspend(cluster, name)),
     plainButton(cluster, name, "clear", t("Clear failures"), t("The group may run again on the hosts where it failed.")),
     may(cluster, "manage") && plainButton(cluster, name, "accept", t("Accept new pools"),
       t("At its next start the group takes the pools with its pools' names, even if they were replaced.")),

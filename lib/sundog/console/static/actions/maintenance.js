@@ -61,7 +61,7 @@ function ending(status, { what, factor, group: stretched }) {
 
 export function resumeButton(cluster, held) {
   const [command, op, words] = ending(cluster.status, held);
-  return may(cluster, "manage", words.group) && button(t("Resume"), () => act(cluster, {
+  return may(cluster, "manage", op === "freeze" && words.group) && button(t("Resume"), () => act(cluster, {
     title: `${t("Resume")}: ${said(held.what)}`, text: t("Normal operation resumes. What is down or ill is dealt with at once."),
     confirm: t("Resume"), command: () => command, run: () => ask(cluster.name, op, words),
   }));

@@ -62,7 +62,9 @@ function placement(cluster, name, { explain }) {
 }
 
 function detail(cluster, name) {
-  if (!Object.hasOwn(cluster.status.groups, name)) return empty(t("there is no group {group}", { group: name }));
+  if (!Object.hasOwn(cluster.status.groups, name)) {
+    return empty(may(cluster, "read") ? t("there is no group {group}", { group: name }) : t("{group} is none of your groups.", { group: name }));
+  }
   const group = cluster.status.groups[name];
   const fact = (label, value) => value?.length !== 0 && value != null && h("div", h("dt", label), h("dd", value));
   const show = (op, draw) => answered(query(cluster, op, { group: name }), draw);

@@ -61,7 +61,7 @@ function* problemsOf(status, quorum) {
       if (level.error) yield problem("warn", "hosts", name, () => `${level.device}: ${said(level.error)}`);
     }
   }
-  // The status tells nothing of a lost witness or vote disk, though the next failure may then stop every group.
+  // The status tells nothing of a lost witness, though the next failure may then stop every group.
   for (const [name, holder] of Object.entries((status.leader && quorum?.holders) || {})) {
     if (voteAnswers(holder) || (holder.kind === "node" && status.nodes[name]?.state !== "up")) continue;
     yield problem("warn", "hosts", name, () => t("its vote is missing: {why}", { why: said(holder.state) }));

@@ -9,6 +9,8 @@ import { timeline } from "./timeline.js";
 
 const MOST = 100;
 const seconds = (instant) => Date.parse(instant) / 1000;
+// A host that was away knows only when it learned of an incident.
+const began = (one) => h("time", one.late ? t("Before {text}", { text: clock(one.began) }) : clock(one.began));
 const stateOf = (one) => state(!one.ended ? "open" : one.asked ? "planned" : "over");
 
 export function incidentTable(cluster, oldestFirst) {
@@ -16,19 +18,19 @@ export function incidentTable(cluster, oldestFirst) {
   const away = (one) => duration(Math.max(0, ...one.groups.map((group) => group.away_s)) || null);
   return table(t("Incidents"), [t("Incident"), t("State"), t("Began"), t("Time away"), t("Cause")],
     [...oldestFirst].reverse().map((one) => row(one.id, h("a.long", { href: link(cluster, "incidents", one.id) }, said(one.headline)),
-      stateOf(one), h("time", clock(one.began)), away(one), said(one.cause))));
+      stateOf(one), began(one), away(one), said(one.cause))));
 }
 
 function detail(cluster, one) {
   const group = filter("group") || one.groups[0]?.group;
   return [
     card(said(one.headline), [stateOf(one), commandLine("incident", "show", one.id)],
-      h("p", h("time", clock(one.began)), " · ", said(one.cause)),
+      h("p", began(one), " · ", said(one.cause)),
       one.todo.length > 0 && banner("warn", h("div", h("strong", t("What to do")), one.todo.map((text) => h("p", said(text))))),
       one.groups.length > 0 && table(t("Groups"), [t("Group"), t("State"), t("From"), t("To"), t("Time away")], one.groups.map((fared) =>
         row(fared.group, h("a", { href: `${link(cluster, "incidents", one.id)}?group=${encodeURIComponent(fared.group)}` }, fared.group),
           state(fared.state), fared.was || "–", fared.node || "–", duration(fared.away_s))))),
-    group && timeline(cluster, group, seconds(one.began), one.ended ? seconds(one.ended) : Infinity),
+    group && timeline(cluster, group, one.late ? 0 : seconds(one.began), one.ended ? seconds(one.ended) : Infinity),
     card(t("Events"), null, paged(one.entries, 100, eventTable)),
   ];
 }

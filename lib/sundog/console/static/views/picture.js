@@ -106,7 +106,7 @@ export function picture(cluster) {
       ondragover: (event) => takes(name) && event.preventDefault(),
       ondrop: (event) => { event.preventDefault(); moveGroup(cluster, dragged, name); } },
     h("div.host-head", icon("node"), h("h3", name), name === status.leader && h("span.tag", t("leader")), state(hostState(status, name))),
-    h("div.chips", chips.get(name).length ? chips.get(name) : h("p.muted", t("No groups")))),
+    h("div.chips", chips.get(name).length ? chips.get(name) : h("p.muted", may(cluster, "read") ? t("No groups") : t("None of your groups")))),
     wiring(rails, states.get(name), status.nodes[name].state === "up"));
   return h("div.picture", { class: dense ? "dense" : "", ondragstart: (event) => { dragged = event.target.dataset?.group; },
     ondragend: () => { dragged = null; } },
