@@ -7,7 +7,7 @@ from sundog.core.group.placement import Candidate, as_it_is
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.ledger.upkeep import done, subject
 from sundog.core.vote import voters
-from sundog.daemon.answers import upkeep
+from sundog.daemon.answers import pulses, upkeep
 from sundog.daemon.answers.progress import under_way
 from sundog.daemon.answers.quorum import missed
 from sundog.daemon.coordinator import Coordinator
@@ -65,7 +65,9 @@ def _node(daemon: Coordinator, name: str, now: float) -> Plain:
         # Followers speak with their leader only: of the others a node knows what the ledger says.
         led = daemon.node.leader not in (None, daemon.name, name)
         state = "out" if not member.joined else "up" if led else "down"
-    links = dict(daemon.node.link_states(now, name))
+    # The core remembers pulses on a disk that was removed.
+    links = {link: word for link, word in daemon.node.link_states(now, name).items()
+             if not link.startswith(pulses.DISK) or link.removeprefix(pulses.DISK) in daemon.cluster.holders}
     return {"state": state, "boot_id": boot, "hostid": hostid, "links": links,
             "since_s": daemon.presence.since_s(name, state == "up", now)}
 
