@@ -1,4 +1,5 @@
 """What holds for every test."""
+import gc
 import os
 import sys
 from pathlib import Path
@@ -36,3 +37,10 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_collection_modifyitems(items: List[pytest.Item]) -> None:
     """Labs first, whose files take longest: what is short fills the rest of the time on every worker."""
     items.sort(key=lambda item: next((at for at, part in enumerate(ORDER) if HERE / part in item.path.parents), 0))
+
+
+@pytest.fixture(scope="module", autouse=True)
+def short_collections() -> None:
+    """A full garbage collection over thousands of tests would outlast the lease of a daemon in this process."""
+    gc.collect()
+    gc.freeze()
