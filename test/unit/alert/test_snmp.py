@@ -11,6 +11,8 @@ from sundog.errors import SundogError
 from unit.alert.test_types import DOWN, secret, tell
 from unit.two_nodes import TWO, cluster
 
+pytestmark = pytest.mark.slow
+
 MIBS = Path(__file__).parents[3] / "pkg/mib"
 PASSWORD = "long-enough"
 CONFIG = f"""authCommunity log {PASSWORD}

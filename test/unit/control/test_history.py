@@ -15,6 +15,8 @@ from sundog.incident.moves import STARTED, Move, Phase, with_steps
 from sundog.incident.story import instant
 from unit.daemon.test_three import play
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def sundog(capsys):

@@ -7,6 +7,8 @@ from sundog.daemon.leaving import handover
 from unit.daemon.test_leave import settled
 from unit.daemon.test_three import Three, play
 
+pytestmark = pytest.mark.slow
+
 WHY = {"reason": "patching", "by": "ann"}
 
 

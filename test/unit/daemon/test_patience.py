@@ -11,6 +11,8 @@ from sundog.errors import SundogError
 from unit.daemon import test_three as test_daemon_three
 from unit.daemon.test_three import Three, play
 
+pytestmark = pytest.mark.slow
+
 GROUP = "  {name}:\n    nodes: [{nodes}]\n    resources:\n      app: {{type: task, start: /bin/true}}\n"
 
 

@@ -6,12 +6,16 @@ import time
 from collections import Counter
 from types import SimpleNamespace
 
+import pytest
+
 from sundog.cli.main import run
 from sundog.core.lead import failback
 from sundog.daemon import windows
 from unit.config.test_docs import TOP
 from unit.daemon.test_leave import settled
 from unit.daemon.test_three import play
+
+pytestmark = pytest.mark.slow
 
 GROUPS = ("web", "a", "b", "c", "d")
 

@@ -11,6 +11,8 @@ import time
 from contextlib import asynccontextmanager, suppress
 from typing import Any, AsyncIterator, Callable, Dict, List, Mapping, NamedTuple, Optional, Tuple, Union
 
+import pytest
+
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.daemon.groups.host import Surroundings
@@ -18,6 +20,8 @@ from sundog.daemon.groups.track import Seen
 from sundog.daemon.main import Paths, Run
 from sundog.errors import SundogError
 from sundog.failfast.server import Keeper
+
+pytestmark = pytest.mark.slow
 
 SOURCE = """
 cluster: shop

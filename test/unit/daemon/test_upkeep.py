@@ -7,10 +7,14 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from sundog.core.ledger import formats
 from sundog.resource.parts import instances
 from unit.daemon.test_leave import settled
 from unit.daemon.test_three import Task, play
+
+pytestmark = pytest.mark.slow
 
 TASKS = Path(__file__).parents[3] / "docs/tasks.md"
 WITHIN_S = 30

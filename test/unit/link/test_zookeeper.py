@@ -15,7 +15,8 @@ from sundog.link.holder import HolderFailed, HolderRefused
 from sundog.link.zookeeper import ZooKeeper, trimmed
 from unit.link.zookeeper_servers import Relay, Servers, installed
 
-pytestmark = [pytest.mark.timeout(240), pytest.mark.xdist_group("zookeeper"),
+pytestmark = [pytest.mark.slow,
+              pytest.mark.timeout(240), pytest.mark.xdist_group("zookeeper"),
               pytest.mark.skipif(not installed(), reason="Debian's zookeeper is not installed (bin/bootstrap test)")]
 KEY = bytes(range(32))
 

@@ -4,6 +4,8 @@ import pytest
 from sundog.kinds import Condition
 from unit.monitor.real_servers import SECRET, SERVERS, expired_certificate, mariadb
 
+pytestmark = pytest.mark.slow
+
 pymysql = pytest.importorskip("pymysql")
 GOOD, UNSURE = Condition.ONLINE, Condition.UNKNOWN
 

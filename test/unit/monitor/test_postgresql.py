@@ -19,7 +19,8 @@ from unit.talkers import free_port
 from unit.two_nodes import TWO
 
 native = pytest.importorskip("pg8000.native")
-pytestmark = pytest.mark.skipif(os.geteuid() != 0 or not Path(POSTGRES).exists(), reason="needs root and PostgreSQL")
+pytestmark = [pytest.mark.slow,
+              pytest.mark.skipif(os.geteuid() != 0 or not Path(POSTGRES).exists(), reason="needs root and PostgreSQL")]
 GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
 
 

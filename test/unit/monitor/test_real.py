@@ -7,7 +7,7 @@ import pytest
 from sundog.kinds import Condition
 from unit.monitor.real_servers import SERVERS, private_network, smbd
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="the servers are started by root")
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(os.geteuid() != 0, reason="the servers are started by root")]
 GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
 
 

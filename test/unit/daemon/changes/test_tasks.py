@@ -5,6 +5,8 @@ from sundog.cli.main import run
 from unit.daemon.changes.test_commands import play  # noqa: F401  (fixture)
 from unit.daemon.test_upkeep import task
 
+pytestmark = pytest.mark.slow
+
 
 def lines(heading):
     return [words[1:] for words in task(heading) if words[0] == "sundog"]

@@ -15,6 +15,8 @@ from sundog.errors import SundogError
 from unit.daemon.test_three import Machine, Task, Three
 from unit.talkers import free_port
 
+pytestmark = pytest.mark.slow
+
 KEY = bytes(range(32))
 CLUSTER = """
 cluster: {name}

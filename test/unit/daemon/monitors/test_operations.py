@@ -2,9 +2,13 @@
 import asyncio
 import time
 
+import pytest
+
 from sundog.control.client import Control
 from sundog.monitord.history import History, Sample
 from unit.daemon import test_three
+
+pytestmark = pytest.mark.slow
 
 MONITORS = "    monitors: {{sql: {{type: command, run: /bin/echo fine}}}}\nmonitors: {{swap: {{type: swap}}}}\n"
 SQL = {"group": "web", "monitor": "sql"}

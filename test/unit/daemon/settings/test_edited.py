@@ -9,6 +9,8 @@ from sundog.daemon.settings.bundle import Bundle, Shelf
 from sundog.daemon.settings.edited import in_force
 from unit.daemon.test_three import SOURCE, Task, Three, play
 
+pytestmark = pytest.mark.slow
+
 TEXT = SOURCE.format(key="/etc/sundog/key", net=1, more=2, port=3121, start="/bin/true")
 
 
