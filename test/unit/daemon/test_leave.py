@@ -227,7 +227,7 @@ def test_the_last_host_serves_on_when_the_others_are_disabled_one_after_the_othe
             machine.run.daemon.deadline.expire = lambda name=machine.name: resets.append(name)
         for name in ("n2", "n3"):
             await leaves(cluster, cluster[name], "n1")
-        await asyncio.sleep(1.5)                        # longer than a lease
+        await asyncio.sleep(2.5)                        # longer than a lease
         assert cluster.owner() == "n1" and one.deadline.lease.at is not None and one.run.node.leader == "n1"
         one.smf.disabled = [True]
         one.run._asked_to_end()

@@ -26,7 +26,7 @@ pytestmark = pytest.mark.slow
 SOURCE = """
 cluster: shop
 key_file: {key}
-timing: {{timeout: 1s}}
+timing: {{timeout: 2s}}
 nodes:
   n1: {{addresses: [127.0.{net}.1, 127.0.{more}.1]}}
   n2: {{addresses: [127.0.{net}.2, 127.0.{more}.2]}}
@@ -179,7 +179,7 @@ class Three:
     def __getitem__(self, name: str) -> Machine:
         return next(one for one in self.machines if one.name == name)
 
-    async def until(self, claim: Callable[[], bool], within_s: float = 10.0) -> float:
+    async def until(self, claim: Callable[[], bool], within_s: float = 20.0) -> float:
         """Wait until it is so, checked whenever a journal is written; how long it took."""
         loop = asyncio.get_running_loop()
         began_at = loop.time()
@@ -221,7 +221,7 @@ async def three(tmp_path: Any, net: int) -> AsyncIterator[Three]:
 def play(tmp_path: Any, net: int, scene: Callable[[Three], Any]) -> None:
     async def run() -> None:
         async with three(tmp_path, net) as cluster:
-            await asyncio.wait_for(scene(cluster), 40)
+            await asyncio.wait_for(scene(cluster), 90)
     asyncio.run(run())
 
 

@@ -60,13 +60,13 @@ def test_the_stretch_of_a_group_reaches_its_monitors_and_methods_and_ends_by_its
 def test_timeout_and_links_change_while_the_group_runs_also_for_a_host_that_was_off(tmp_path):
     async def scene(cluster):
         one, three = await ready(cluster), cluster["n3"]
-        moved = cluster.text().replace("127.0.173.", "127.0.174.").replace("public", "other").replace("1s", "2s")
+        moved = cluster.text().replace("127.0.173.", "127.0.174.").replace("public", "other").replace("2s", "3s")
         refused = await one.ask(op="apply", source=moved.replace("127.0.172.", "127.0.175."))
         assert "no link between n1 and n2 stays" in refused["error"]
         assert (await one.ask(op="stretch", factor=20, for_s=600))["ok"]        # a busy machine resets nobody
         await three.kill()
         assert (await one.ask(op="apply", source=moved))["ok"]
-        await cluster.until(lambda: one.run.daemon.cluster.timing.timeout_s == 2, WITHIN_S)
+        await cluster.until(lambda: one.run.daemon.cluster.timing.timeout_s == 3, WITHIN_S)
         three.start()
         await cluster.until(lambda: all("other" in one.run.node.heard(peer) for peer in ("n2", "n3")), WITHIN_S)
 
@@ -93,7 +93,7 @@ def test_an_upgrade_waits_for_each_new_coordinator_and_stops_at_the_first_failur
         assert re.findall(r"^(n.) .*: (\S+)", plan, re.MULTILINE) == [("n3", "ssh"), ("n1", "ssh"), ("n2", "/bin/sh")]
         upgrade = asyncio.ensure_future(typed(here, [*real, "--via", "sh via {node}", "--json"], tmp_path))
         await cluster.until((tmp_path / "n3.ran").exists, WITHIN_S)
-        assert here.run.node.ledger.timeouts.lease_s == 5
+        assert here.run.node.ledger.timeouts.lease_s == 10
         await cluster["n3"].kill()
         with monkeypatch.context() as patch:
             patch.setitem(formats.SHOWN, formats.RELEASE, "9.9")

@@ -47,7 +47,7 @@ class Operator:
 
 @pytest.fixture
 def play(tmp_path, capsys, monkeypatch):
-    monkeypatch.setattr(test_three, "SOURCE", test_three.SOURCE.replace("timeout: 1s", "timeout: 3s")
+    monkeypatch.setattr(test_three, "SOURCE", test_three.SOURCE.replace("timeout: 2s", "timeout: 3s")
                         + MORE.replace("{", "{{").replace("}", "}}"))
     monkeypatch.setattr("sundog.resource.parameters", lambda: {"task": Task})
 

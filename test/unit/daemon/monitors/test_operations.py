@@ -15,7 +15,7 @@ SQL = {"group": "web", "monitor": "sql"}
 
 
 def test_any_host_answers_for_all_and_a_freeze_ends_by_itself(tmp_path, monkeypatch):
-    monkeypatch.setattr(test_three, "SOURCE", test_three.SOURCE.replace("timeout: 1s", "timeout: 3s") + MONITORS)
+    monkeypatch.setattr(test_three, "SOURCE", test_three.SOURCE.replace("timeout: 2s", "timeout: 5s") + MONITORS)
     now = time.time()
     for node, samples in {"n1": [Sample(now - 10 * n, "good", 0.5) for n in range(1900, 0, -1)],
                           "n2": [Sample(now - 19500, "bad", 0.25)]}.items():

@@ -27,8 +27,8 @@ def test_the_link_that_stays_must_work_unless_its_host_is_off():
 
 @pytest.mark.parametrize("before, after, ledger, said", [
     ("3121", "3122", NEW, "no link between n1 and n2 stays"),
-    ("1s", "2s", Ledger(), "until all hosts have this version"),
-    ("1s", "2s", Ledger(format=2, alone="n1"), "n1 carries on alone")])
+    ("2s", "3s", Ledger(), "until all hosts have this version"),
+    ("2s", "3s", Ledger(format=2, alone="n1"), "n1 carries on alone")])
 def test_a_refusal_says_why(before, after, ledger, said):
     with pytest.raises(ConfigProblem, match=said):
         check(before, after, ledger)
