@@ -196,13 +196,14 @@ def await_off(places: Places, node: str) -> bool:
 
 
 def cut(places: Places, node: str) -> None:
-    """Power cut: the init is killed, and with it everything in the node. Returns when nothing of it runs."""
+    """Power cut: the init is killed, and with it everything in the node. Returns when nothing of it runs or answers."""
     pid = pid_of(places, node)
     if pid:
         os.kill(pid, signal.SIGKILL)
     cgroups.kill(places.cgroup(node))
     if pid:
         wait_gone(pid)
+        await_off(places, node)         # the kernel answers for its addresses until the supply has removed the cables
 
 
 def wait_gone(pid: int) -> None:
