@@ -5,7 +5,7 @@ from typing import Iterator
 import pytest
 
 from conformance.rows import illumos, row, solaris
-from conformance.target import Target
+from conformance.target import Target, duration, manifest, method
 from conformance.zone import Zone
 
 ZBE = "org.opensolaris.libbe:parentbe"
@@ -175,8 +175,17 @@ def test_a_halt_waits_for_the_last_script_of_the_brand_and_a_shutdown_does_not(p
 def test_a_second_shutdown_is_refused_while_the_first_goes_on(host: Target, zone: Zone) -> None:
     zone.adm("boot")
     host.until(f"[ \"`svcs -z {zone.name} -Ho state milestone/multi-user-server`\" = online ]")
-    both = host.run(f"zoneadm -z {zone.name} shutdown & zoneadm -z {zone.name} shutdown; wait")
-    assert "shutdown already in progress" in both.err
+    mark, slow = "/root/conf-stopping", "svc:/site/conf-slow:default"
+    stop = method("stop", f"sh -c 'touch {mark}; while test -e {mark}; do sleep 0.1; done'")
+    host.put(f"{zone.path}/root/root/conf-slow.xml",
+             manifest("slow", method("start", ":true") + stop + duration("transient"), enabled=False))
+    host.do(f"zlogin {zone.name} 'svccfg import /root/conf-slow.xml && svcadm enable -st {slow}'")
+    host.do(f"zoneadm -z {zone.name} shutdown > /dev/null 2>&1 &")
+    try:
+        host.until(f"test -e {zone.path}/root{mark}")
+        assert "shutdown already in progress" in zone.fails("shutdown")
+    finally:
+        host.run(f"rm {zone.path}/root{mark}")
     host.until(f"zoneadm -z {zone.name} list -p | grep :installed:")
 
 

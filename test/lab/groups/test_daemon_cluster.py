@@ -57,7 +57,8 @@ def test_the_group_comes_up_and_a_killed_daemon_moves_nothing(site: Site) -> Non
     site.sh("n1", "svcadm disable sundog")
     site.until("sundog has ended", lambda: site.state("n1", "svc:/system/sundog:default") == "disabled")
     assert {site.state("n1", f"sundog/{part}") for part in ("failfast", "coordinator", "monitor")} == {"disabled"}
-    assert site.owner("n2") == "n2" and site.sh("n1", "cat /var/run/sundog/boot_id") == booted
+    site.until("the group is online on n2", lambda: site.owner("n2") == "n2")
+    assert site.sh("n1", "cat /var/run/sundog/boot_id") == booted
 
 
 def test_a_service_of_the_host_that_fails_for_good_takes_its_group_elsewhere(tmp_path: Path) -> None:

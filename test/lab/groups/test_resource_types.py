@@ -309,7 +309,7 @@ def test_a_zone_of_solaris_goes_to_and_fro_with_its_newest_data_and_one_boot_env
     site.sh("n3", "zpool import -f -o cachefile=none tank && { test -d /tank/web3 || { zonecfg -z web3 -f "
                   "/etc/sundog/files/web3.cfg && zoneadm -z web3 install && zoneadm -z web3 detach; }; } && "
                   "zpool export tank")
-    for number in range(6):
+    for number in range(10):
         node = f"n{3 + number % 2}"
         site.wait_back(node)
         site.take(node, zone)
@@ -358,10 +358,10 @@ def test_the_instances_of_a_configuration_work_under_smf_and_can_be_written_twic
 
 def test_instances_that_svccfg_had_not_finished_when_it_was_killed_are_made_anew(site: Site) -> None:
     cluster = parse(CLUSTER, name="test", types=parameters(), files={})
-    host = ThisHost()
-    host.host = Host(site.run_on_n2)
     whole = batch(cluster, set()).splitlines(keepends=True)
     for lines in (2, 4, 10, whole.index("refresh\n"), len(whole) - 2):
+        host = ThisHost()               # a coordinator whose svccfg was killed knows of no instance that it has made
+        host.host = Host(site.run_on_n2)
         assert site.run_on_n2([SVCCFG, "-f", "-"], input="".join(whole[:lines])).ok
         host.apply(cluster)
         host.apply(cluster)
