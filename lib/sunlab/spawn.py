@@ -1,9 +1,8 @@
 """Running another command from a small one, without the cost of importing subprocess."""
 import os
-from typing import List, Tuple
 
 
-def run(argv: List[str]) -> Tuple[int, str]:
+def run(argv: list[str]) -> tuple[int, str]:
     """Exit status (128 + signal when killed) and everything the command printed, on either output."""
     ours, theirs = os.pipe()
     pid = os.posix_spawnp(argv[0], argv, dict(os.environ), file_actions=[

@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import os
-import re
 
 DISKS = "/dev/dsk"
 COMMANDS = ("create", "add", "attach", "detach", "remove", "replace", "split", "online", "offline", "clear")
@@ -18,7 +17,8 @@ def relabel(words: list[str]) -> None:
     """A pool on a whole disk has given it a label with no other slice (libzfs_pool.c, zpool_label_disk)."""
     for word in words:
         for name in os.listdir(DISKS) if _is_disk(f"{word}s0") else ():
-            if re.fullmatch(rf"{re.escape(word)}s[1-9]\d*", name):
+            disk, _, number = name.rpartition("s")
+            if disk == word and number.isdigit() and int(number):
                 os.truncate(f"{DISKS}/{name}", 0)
 
 
