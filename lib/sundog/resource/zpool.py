@@ -226,10 +226,9 @@ def is_other(host: Host, p: Params, known: Mapping[str, str]) -> bool:
 def holders(host: Host, p: Params, everybody: bool = False) -> List[str]:
     """Who uses the pool's file systems, and what is mounted in them; `everybody`: the cluster's own, too."""
     from sundog.resource.parts import holding
-    from sundog.solaris.storage import units
     places = holding.of_pool(host, p.pool)
     return [*holding.processes(host, places, everybody), *holding.mounts(host, places, p.pool, everybody),
-            *units.of(host.run, p.pool)]
+            *holding.volumes(host, p.pool, everybody)]
 
 
 def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:

@@ -5,6 +5,7 @@ import pytest
 
 from sundog.config.fields import PoolName
 from sundog.resource import zpool
+from sundog.resource.parts import holding
 from sundog.solaris.storage import units
 from sundog.solaris.storage.zpool import PoolBusy, listing
 from unit.scripted import host
@@ -49,8 +50,8 @@ def test_a_volume_that_is_served_is_named_with_what_ends_that(monkeypatch: pytes
                    for number, volume in enumerate(("tank/a", "tanker/b")))
     here, script = host()
     script.answers = {"sh list-lu -v": (0, said, "")}
-    assert units.of(here.run, "tank") == ["tank/a is served as logical unit 600144F00, until stmfadm delete-lu -k "
-                                          "600144F00"]
+    assert holding.volumes(here, "tank", everybody=True) == [
+        "tank/a is served as logical unit 600144F00, until stmfadm delete-lu -k 600144F00"]
 
 
 def test_an_export_has_as_long_as_the_stop_and_says_what_a_spare_does() -> None:

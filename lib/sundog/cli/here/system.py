@@ -10,15 +10,14 @@ from typing import Dict, Mapping
 
 from sundog.cli.here.outputs import LOOK_S, global_zone
 from sundog.resource import zpool
-from sundog.resource.parts import instances, netprofile
-from sundog.resource.parts.holding import POOLS
+from sundog.resource.parts import holding, instances, netprofile
 from sundog.resource.parts.zoneattach import has_files
 from sundog.resource.zone import ZONES, ZONES_STOP_S, zones_stop_s
 from sundog.solaris import release, smf
 from sundog.solaris.host import Host
 from sundog.solaris.net import ipadm
 from sundog.solaris.run import CommandFailed
-from sundog.solaris.storage import mnttab, units, zfs
+from sundog.solaris.storage import mnttab, zfs
 from sundog.solaris.storage import zpool as zpools
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.brands import brand
@@ -161,9 +160,9 @@ def shared_spares(host: Host) -> str:
 
 
 def served_volumes(host: Host) -> str:
-    """Of the pools that groups have."""
-    ours = smf.each(host.run, "sundog/pool", POOLS).values()
-    return "; ".join(said for pool in zpools.pools(host.run) if pool in ours for said in units.of(host.run, pool))
+    """Of the pools that groups have, and by no resource."""
+    ours = smf.each(host.run, "sundog/pool", holding.POOLS).values()
+    return "; ".join(said for pool in zpools.pools(host.run) if pool in ours for said in holding.volumes(host, pool))
 
 
 def zones_without_files(host: Host) -> str:

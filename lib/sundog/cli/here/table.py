@@ -126,7 +126,7 @@ TABLE: Tuple[Row, ...] = (
     Row("spares", "spares of one pool alone", "zpool status", system.shared_spares,
         "zpool remove POOL DISK: a pool that uses it cannot be exported, and two hosts could use it at once",
         must=False, types=POOL),
-    Row("volumes", "groups of whose pools COMSTAR serves nothing", "stmfadm list-lu -v", system.served_volumes,
+    Row("volumes", "pools of which nothing is served by hand", "stmfadm list-lu -v", system.served_volumes,
         "until then that group cannot stop here", must=False, types=POOL),
 
     Row("zones left behind", "zones with their files", "zoneadm list -cv", system.zones_without_files,

@@ -3,14 +3,15 @@
 Before a stop what the cluster's own resources have begun and mounted is left out, as it stops with them; after one that
 has failed `everybody` is named.
 """
-import contextlib
-from typing import Collection, List, Sequence
+from typing import Collection, List, Sequence, Set
 
 from sundog.errors import SundogError
 from sundog.solaris import contract, smf
 from sundog.solaris.host import Host
-from sundog.solaris.storage import mnttab, users
+from sundog.solaris.run import CommandFailed
+from sundog.solaris.storage import mnttab, units, users
 from sundog.solaris.storage.pooldisks import is_below
+from sundog.words import decoded
 
 OURS = "svc:/system/sundog/"
 SERVICES, POOLS, RESOURCES = OURS + "resource/service:*", OURS + "resource/zpool:*", OURS + "resource/*"
@@ -38,12 +39,28 @@ def mounts(host: Host, places: Sequence[str], pool: str, everybody: bool = False
               and any(is_below(one.source if one.kind == "lofs" else one.place, place) for place in places)]
     ours = within and not everybody
     pools = [pool, *(smf.each(host.run, "sundog/pool", POOLS).values() if ours else ())]
-    lower: Collection[str] = ()
-    if ours:
-        with contextlib.suppress(SundogError):          # svcprop fails where no resource has one
-            lower = smf.each(host.run, "sundog/mountpoint", RESOURCES).values()
+    lower: Collection[str] = given(host, "mountpoint") if ours else ()
     return [f"{one.source} is mounted on {one.place} ({one.kind})" for one in within
             if (one.kind != "zfs" or one.source.partition("/")[0] not in pools) and one.place not in lower]
+
+
+def volumes(host: Host, pool: str, everybody: bool = False) -> List[str]:
+    """The pool's volumes that COMSTAR serves, each with how to end that. Raises SundogError."""
+    served = units.of(host.run, pool)
+    lists = given(host, "volumes") if served and not everybody else ()
+    ours = {volume for text in lists for volume in text.split(",")}
+    return [f"{volume} is served as logical unit {unit}, until stmfadm delete-lu -k {unit}"
+            for volume, unit in served.items() if volume not in ours]
+
+
+def given(host: Host, key: str) -> Set[str]:
+    """What the cluster's resources have for a key of cluster.yaml. Raises CommandFailed."""
+    try:
+        return {decoded(value) for value in smf.each(host.run, f"sundog/{key}", RESOURCES).values()}
+    except CommandFailed as failed:
+        if failed.done.timed_out or "Couldn't find property" not in failed.done.err:
+            raise
+        return set()
 
 
 def below(host: Host, path: str) -> List[str]:

@@ -1,7 +1,7 @@
 """What the commands of an exec resource begin with, and whether another host has it as well.
 
-A program may be on a pool of its group, so that a host without the group has not got it. Where it is tells the host
-that runs it; below /usr and the like there is no such pool.
+A program may be on a pool or a file system of its group, so that a host without the group has not got it. Where it is
+tells the host that runs it; below /usr and the like there is none such.
 """
 import os
 import shlex

@@ -3,7 +3,7 @@ import os
 from typing import Iterator, List, Mapping, Sequence, Tuple
 
 from sundog.kinds import Problem, accept
-from sundog.resource.parts import zonefile
+from sundog.resource.parts import holding, zonefile
 from sundog.resource.parts.zoneattach import has_files
 from sundog.solaris import release
 from sundog.solaris.host import Host
@@ -29,18 +29,23 @@ def told(host: Host, found: Zone, text: str) -> str:
 
 
 def own(host: Host, places: Sequence[str]) -> List[str]:
-    """Those that are the host's own: not on another pool than its root's, which may move as well, nor on a server."""
+    """Those that are the host's own. Raises CommandFailed.
+
+    Not those on another pool than its root's, which may move as well, on a server, or on what a resource mounts.
+    """
     if not places:
         return []
     mounts = mnttab.mounts(host.run)
 
-    def over(place: str) -> Tuple[str, str]:
-        """Kind and pool of the file system that has it."""
+    def over(place: str) -> Tuple[str, str, str]:
+        """Place, kind and pool of the file system that has it."""
         found = [one for one in mounts if one.place == "/" or is_below(place, one.place)]
-        kind, source = max(((len(one.place), one.kind, one.source) for one in found), default=(0, "", ""))[1:]
-        return kind, source.partition("/")[0] if kind == "zfs" else ""
+        top = max(reversed(found), key=lambda one: len(one.place), default=mnttab.Mount("", "/", ""))
+        return top.place, top.kind, top.source.partition("/")[0] if top.kind == "zfs" else ""
 
-    return [place for place in places if over(place) == over("/") or over(place)[0] in LOCAL]
+    local = [place for place in places if over(place)[1:] == over("/")[1:] or over(place)[1] in LOCAL]
+    moving = holding.given(host, "mountpoint") if any(over(place)[0] != "/" for place in local) else ()
+    return [place for place in local if over(place)[0] not in moving]
 
 
 def own_datasets(host: Host, names: Sequence[str]) -> List[str]:

@@ -3,7 +3,7 @@
 A volume of a pool that is a logical unit keeps the pool from being exported. Texts: stmfadm.c and itadm.c of illumos.
 """
 import os
-from typing import Dict, List
+from typing import Dict
 
 from sundog.solaris.run import CommandFailed, Done, Run
 
@@ -17,13 +17,12 @@ BUSY = "resource busy"
 PASSING = (BUSY, "Configuration changed during processing", "Waiting for completion timed out")
 
 
-def of(run: Run, pool: str) -> List[str]:
-    """The pool's volumes that are served, each with how to end that; none where the host has no COMSTAR."""
+def of(run: Run, pool: str) -> Dict[str, str]:
+    """As `served`, of one pool; none where the host has no COMSTAR."""
     if not os.path.exists(STMFADM):
-        return []
+        return {}
     done = run([STMFADM, "list-lu", "-v"], timeout_s=LOOK_S)
-    return [f"{volume} is served as logical unit {unit}, until stmfadm delete-lu -k {unit}"
-            for volume, unit in _volumes(done).items() if volume.partition("/")[0] == pool]
+    return {volume: unit for volume, unit in _volumes(done).items() if volume.partition("/")[0] == pool}
 
 
 def served(run: Run, online: bool = False) -> Dict[str, str]:
