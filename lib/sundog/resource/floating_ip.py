@@ -204,7 +204,7 @@ def probe(host: Host, p: Params) -> State:
     if p.zone is not None and ipadm.zones_of(host.run).get(mine.name) != p.zone:
         return State(Condition.FAILED, f"address {p.address} is not in zone {p.zone}")
     if mine.state == "ok":
-        return State(Condition.ONLINE, f"{mine.name} is ok", warning=contested(mine, p))
+        return State(Condition.ONLINE, f"{mine.name} is ok", warning=contested(host, mine, p))
     if mine.state == "tentative":
         return State(Condition.UNKNOWN, f"{mine.name} is tentative")
     if mine.state == "inaccessible":                    # the interface has no link (ipadm_addr.c: IFF_RUNNING is off)
@@ -215,10 +215,13 @@ def probe(host: Host, p: Params) -> State:
     return State(Condition.FAILED, f"address {p.address} is {mine.state}")
 
 
-def contested(mine: AddressObject, p: Params) -> str:
+def contested(host: Host, mine: AddressObject, p: Params) -> str:
     """What is to be said of another machine that answers for an address that works here."""
     from sundog.solaris.net import neighbours
-    mac = neighbours.watched(mine.interface, p.address.address)
+
+    def one(interface: str, address: str) -> str:
+        return "".join(neighbours.answering(host.run, interface, address, most=1))
+    mac = neighbours.watched(mine.interface, p.address.address, one)
     return f"another machine, {mac}, answers for {p.address.address} too" if mac else ""
 
 
@@ -248,10 +251,10 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Prob
                                                                for one in present):
         problems.append(Problem(f"interface {name} has no address of this host, and its first one cannot be a zone's",
                                 f"ipadm create-addr -T static -a ADDRESS/PREFIX {name}/v4"))
-    return [*problems, *taken(name, p, present)]
+    return [*problems, *taken(host, name, p, present)]
 
 
-def taken(interface: str, p: Params, present: List[AddressObject]) -> List[Problem]:
+def taken(host: Host, interface: str, p: Params, present: List[AddressObject]) -> List[Problem]:
     """Does anybody answer for the address beside the host that has it?"""
     from sundog.solaris.net import neighbours
     own = next((one.address for one in present if one.interface == interface and one.state == "ok" and one.address
@@ -260,7 +263,7 @@ def taken(interface: str, p: Params, present: List[AddressObject]) -> List[Probl
         return []
 
     def two(interface: str, address: str) -> str:
-        found = neighbours.rivals(interface, address, source=own)
+        found = neighbours.answering(host.run, interface, address, source=own)
         return " and ".join(found) if len(found) > 1 else ""
     both = neighbours.watched(interface, p.address.address, two, neighbours.AFTER_ANSWER_S, "both.")
     return [Problem(f"two machines answer for {p.address.address}, {both}",

@@ -101,7 +101,7 @@ class Address:
 
     def ask(self, interface: str, address: str, source: str) -> List[str]:
         try:
-            return neighbours.rivals(interface, address, source=source)
+            return neighbours.answering(self.host.run, interface, address, source=source)
         except OSError as error:
             raise TrialFailed(f"who answers for {address} cannot be asked on {interface}: {error}",
                               "the host needs libdlpi.so.1") from None

@@ -1,5 +1,9 @@
 """floating-ip beyond the plain case: in a zone, on an IPMP group, on a host that takes addresses away."""
-from typing import List
+import socket
+import time
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any, List
 
 import pytest
 
@@ -162,7 +166,7 @@ def test_an_address_that_another_machine_has_beside_its_owner_is_found_by_the_st
     answers: List[List[str]] = [["2:8:20:a:b:c"], ["2:8:20:a:b:c", "0:1:2:3:4:5"]]
     sources: List[str] = []
 
-    def rivals(interface: str, address: str, source: str) -> List[str]:
+    def rivals(interface: str, address: str, source: str, **_: Any) -> List[str]:
         sources.append(source)
         return answers.pop(0)
     monkeypatch.setattr(neighbours, "rivals", rivals)
@@ -179,3 +183,39 @@ def test_a_zone_cannot_have_the_first_address_of_an_interface(monkeypatch: pytes
     assert floating_ip.preflight(here, INSIDE) == []
     bare = INSIDE._replace(interface=floating_ip.Interface("net3"))
     assert "its first one cannot be a zone's" in str(floating_ip.preflight(here, bare)[0])
+
+
+@pytest.mark.parametrize("others", [[], [7], [7, 8]])
+def test_on_ipmp_an_active_member_asks_who_answers_and_the_other_members_do_not_count(
+        others: List[int], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    asked_on: List[str] = []
+
+    class Member:
+        """Each has the number of its link six times as its MAC address."""
+
+        def __init__(self, interface: str, kind: int) -> None:
+            if interface in ("ipmp0", "net3"):
+                raise OSError("no such link")
+            self.interface, self.mac = interface, bytes([int(interface[-1])] * 6)
+            self.heard = [(bytes([one] * 6), bytes(14) + socket.inet_aton("10.0.0.100")) for one in (0, 2, *others)]
+
+        def send(self, to: bytes, message: bytes) -> None:
+            asked_on.append(self.interface)
+
+        def receive(self, within_s: float) -> Any:
+            return self.heard.pop(0) if self.heard else None
+
+        def close(self) -> None:
+            pass
+    monkeypatch.setattr(neighbours, "wire", Member)
+    monkeypatch.setattr(neighbours, "ASKED", str(tmp_path))
+    clock = iter(range(1000))
+    monkeypatch.setattr(neighbours, "time", SimpleNamespace(time=time.time, monotonic=lambda: next(clock) / 100))
+    here, script = host(ipmpstat=(0, "ipmp0:net1 net2 (net0) [net3]\nipmp1:net5\n", ""))
+    own = "ipmp0/v4:static:ok:10.0.0.1/24\n"
+    script.answers.update({"ipadm show-addr": (0, own + shown(interface="ipmp0"), ""), "ipadm show-if": NOTHING})
+    assert floating_ip.probe(here, IP).warning == (
+        "another machine, 7:7:7:7:7:7, answers for 10.0.0.100 too" if others else "")
+    script.answers["ipadm show-addr"] = (0, own, "")
+    assert len(floating_ip.preflight(here, IP)) == (len(others) == 2)
+    assert asked_on == ["net1", "net1"]

@@ -105,7 +105,7 @@ NAME = "net0/" + floating_ip.label("10.0.0.100")
     ("down", ILL, RESTART)])
 def test_an_address_is_as_ipadm_says(state: str, condition: Condition, cure: str,
                                      monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(neighbours, "watched", lambda interface, address: "")
+    monkeypatch.setattr(neighbours, "watched", lambda *_: "")
     here, _ = host(ipadm=(0, f"{NAME}:static:{state}:10.0.0.100/24\n", ""),
                    arp=(0, "10.0.0.100 (10.0.0.100) at 2:8:20:a:b:c\n", ""))
     found = floating_ip.probe(here, IP)
@@ -114,7 +114,7 @@ def test_an_address_is_as_ipadm_says(state: str, condition: Condition, cure: str
 
 
 def test_another_machine_that_answers_for_an_address_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(neighbours, "watched", lambda interface, address: "0:1:2:3:4:5")
+    monkeypatch.setattr(neighbours, "watched", lambda *_: "0:1:2:3:4:5")
     here, _ = host(ipadm=(0, f"{NAME}:static:ok:10.0.0.100/24\n", ""))
     state = floating_ip.probe(here, IP)
     assert (state.condition, state.warning) == (GOOD, "another machine, 0:1:2:3:4:5, answers for 10.0.0.100 too")
@@ -160,18 +160,18 @@ def reply(mac: bytes, address: str) -> Tuple[bytes, bytes]:
 
 def test_only_another_machines_claim_to_the_address_counts() -> None:
     line = Line(reply(OTHER, "10.0.0.7"), reply(MINE, "10.0.0.100"), reply(OTHER, "10.0.0.100"))
-    assert neighbours.rival("net0", "10.0.0.100", line) == "5:4:3:2:1:0"
+    assert neighbours.rivals("net0", "10.0.0.100", line, most=1) == ["5:4:3:2:1:0"]
     to, asked = line.sent[0]
     # From no address: RFC 5227 calls that a probe, which changes no table.
     assert to == b"\xff" * 6 and asked[8:18] == MINE + bytes(4) and asked[24:] == socket.inet_aton("10.0.0.100")
-    assert neighbours.rival("net0", "10.0.0.100", Line()) == ""
+    assert neighbours.rivals("net0", "10.0.0.100", Line()) == []
 
 
 def test_an_ipv6_address_is_asked_for_by_its_own_question() -> None:
     raw = socket.inet_pton(socket.AF_INET6, "fd00::1:2345")
     claim = bytes(6) + bytes([58]) + bytes(33) + bytes([136]) + bytes(7) + raw
     line = Line((OTHER, claim))
-    assert neighbours.rival("net0", "fd00::1:2345", line) == "5:4:3:2:1:0"
+    assert neighbours.rivals("net0", "fd00::1:2345", line, most=1) == ["5:4:3:2:1:0"]
     to, asked = line.sent[0]
     assert to == b"\x33\x33\xff\x01\x23\x45" and len(asked) == 64 and asked[48:] == raw
     whole = asked[8:40] + struct.pack("!II", 24, 58) + asked[40:]
@@ -246,8 +246,8 @@ class Library:
 
 def test_solaris_is_asked_by_libdlpi() -> None:
     library = Library()
-    assert neighbours.rival("net0", "10.0.0.100", lambda name, kind: neighbours.Dlpi(name, kind, library)) == \
-        "5:4:3:2:1:0"
+    assert neighbours.rivals("net0", "10.0.0.100", lambda name, kind: neighbours.Dlpi(name, kind, library), 1) == \
+        ["5:4:3:2:1:0"]
     assert library.calls == ["dlpi_open", "dlpi_bind", "dlpi_get_physaddr", "dlpi_send", "dlpi_recv", "dlpi_close"]
 
 

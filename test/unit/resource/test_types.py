@@ -149,7 +149,7 @@ def test_an_address_that_is_up_is_left_as_it_is() -> None:
     script.answers = {"ipadm show-addr": (0, OWN + shown("ok"), "")}
     floating_ip.start(here, IP, PERMIT)
     assert floating_ip.probe(here, IP).condition is Condition.ONLINE
-    assert all(line.startswith("ipadm show-addr") for line in script.asked)
+    assert all(line.startswith(("ipadm show-addr", "ipmpstat")) for line in script.asked)
 
 
 def test_an_address_that_the_host_has_of_its_own_is_refused_and_not_taken_away() -> None:

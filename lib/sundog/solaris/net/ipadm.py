@@ -126,10 +126,15 @@ def zones_of(run: Run) -> Dict[str, str]:
 
 def groups(run: Run) -> Dict[str, str]:
     """Interface -> the interface of the IPMP group that it is in; of a host without IPMP nothing."""
+    return {name: group for group, names in members(run).items() for name in names}
+
+
+def members(run: Run) -> Dict[str, List[str]]:
+    """IPMP group -> its interfaces: the active ones first, then those in reserve, then the unusable (ipmpstat(8))."""
     done = run(GROUPS, timeout_s=PATIENCE_S)
     rows = [fields(line) for line in done.out.splitlines() if line] if done.ok else []
-    # Those that are in reserve are in brackets.
-    return {name.strip("()[]"): row[0] for row in rows if len(row) == 2 for name in row[1].split()}
+    # All but the active ones are in brackets.
+    return {row[0]: [name.strip("()[]") for name in row[1].split()] for row in rows if len(row) == 2}
 
 
 def create_interface(run: Run, name: str) -> None:

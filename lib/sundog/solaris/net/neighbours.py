@@ -3,12 +3,17 @@
 One probe on the interface (RFC 5227, 2.1.1; RFC 4862, 5.4), which changes no table: by libdlpi(3LIB), or by a packet
 socket where that is not to be had.
 """
+import contextlib
 import ctypes
 import os
 import socket
 import struct
 import time
-from typing import Any, Callable, List, Optional, Tuple
+from typing import Any, Callable, List, Optional, Sequence, Tuple
+
+from sundog.errors import SundogError
+from sundog.solaris.net import ipadm
+from sundog.solaris.run import Run
 
 ARP, IPV6, ICMPV6 = 0x0806, 0x86DD, 58
 REQUEST, SOLICITATION, ADVERTISEMENT = 1, 135, 136
@@ -101,15 +106,26 @@ def wire(interface: str, kind: int) -> Any:
     return Dlpi(interface, kind, library)
 
 
-def rival(interface: str, address: str, connect: Callable[[str, int], Any] = wire) -> str:
-    """The MAC address of another machine that answers for it, as arp(8) writes one; "" if none does. Raises OSError."""
-    return next(iter(rivals(interface, address, connect, most=1)), "")
+def answering(run: Run, interface: str, address: str, most: int = 2, source: str = "") -> List[str]:
+    """As `rivals`, on any IP interface: that of an IPMP group is no link, so a member asks. Raises SundogError too."""
+    link, *beside = ipadm.members(run).get(interface) or [interface]
+    return rivals(link, address, connect=wire, most=most, source=source, beside=beside)
+
+
+def macs(links: Sequence[str], connect: Callable[[str, int], Any]) -> List[bytes]:
+    """Of this host's links. One that cannot be opened does not answer either."""
+    found = []
+    for link in links:
+        with contextlib.suppress(OSError), contextlib.closing(connect(link, ARP)) as line:
+            found.append(line.mac)
+    return found
 
 
 def rivals(interface: str, address: str, connect: Callable[[str, int], Any] = wire, most: int = 2,
-           source: str = "") -> List[str]:
-    """The MAC addresses of up to `most` of them. Raises OSError.
+           source: str = "", beside: Sequence[str] = ()) -> List[str]:
+    """The MAC addresses of up to `most` other machines that answer for it, as arp(8) writes them. Raises OSError.
 
+    `beside`: this host's other links in that network.
     `source`: an address of this host there. Who has not got the asked one itself must name it: a question from nobody
     is a claim, for which a host that is just taking the address gives it up (ip_arp.c, arp_process_packet).
     """
@@ -117,6 +133,7 @@ def rivals(interface: str, address: str, connect: Callable[[str, int], Any] = wi
     raw = socket.inet_pton(family, address)
     own = socket.inet_pton(family, source) if source else bytes(len(raw))
     kind = ARP if len(raw) == 4 else IPV6
+    ours = macs(beside, connect)
     line = connect(interface, kind)
     try:
         if len(line.mac) != 6:
@@ -129,7 +146,7 @@ def rivals(interface: str, address: str, connect: Callable[[str, int], Any] = wi
         until = time.monotonic() + PATIENCE_S
         while len(found) < most and (left_s := until - time.monotonic()) > 0:
             heard = line.receive(left_s)
-            if heard is not None and heard[0] != line.mac and claims(heard[1], raw):
+            if heard is not None and heard[0] not in (line.mac, *ours) and claims(heard[1], raw):
                 mac = ":".join(f"{byte:x}" for byte in heard[0])
                 found += [mac] if mac not in found else []
         return found
@@ -156,7 +173,7 @@ def solicitation(raw: bytes, source: bytes = bytes(16), mac: bytes = b"") -> byt
             + body[:2] + struct.pack("!H", 0xFFFF - total) + body[4:])
 
 
-def watched(interface: str, address: str, ask: Callable[[str, str], str] = rival, each_s: float = ASK_EACH_S,
+def watched(interface: str, address: str, ask: Callable[[str, str], str], each_s: float = ASK_EACH_S,
             mark: str = "") -> str:
     """As `ask` has found out last; it is not asked at each call. "" where it cannot be. `mark` tells asks apart."""
     path = f"{ASKED}/{mark}{address.replace(':', '.')}"
@@ -173,6 +190,6 @@ def watched(interface: str, address: str, ask: Callable[[str, str], str] = rival
         os.makedirs(ASKED, 0o700, exist_ok=True)
         with open(path, "w", encoding="ascii") as file:
             file.write(found)
-    except OSError:
+    except (OSError, SundogError):
         return ""
     return found
