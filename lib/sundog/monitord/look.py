@@ -1,7 +1,8 @@
 """One look at one resource, by the module of its type. Blocks as long as the type does: it has a thread of its own."""
 import contextlib
+import threading
 import time
-from typing import Any, Dict, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, Callable, Dict, Mapping, NamedTuple, Optional, Sequence, Tuple
 
 from sundog.errors import SundogError
 from sundog.kinds import MONITORS, Condition
@@ -12,17 +13,41 @@ from sundog.monitord.judge import BAD, GOOD, SECOND, UNSURE, Look
 from sundog.monitord.watch import Order
 from sundog.resource import module
 from sundog.solaris.host import Host
-from sundog.solaris.run import Done
+from sundog.solaris.run import Done, Run, run
 from sundog.words import made, pairs
 
 MEANS = {Condition.ONLINE: GOOD, Condition.OFFLINE: BAD, Condition.FAILED: BAD, Condition.UNKNOWN: UNSURE}
 
 
 class Looked(NamedTuple):
-    """`newest`: when the newest command was begun of those that were asked. `known` None: nobody asked."""
+    """`newest`: when the newest command was begun of those that were asked. `known` None: nobody asked.
+
+    `keep`: what its type does after a good look.
+    """
     look: Look
     newest: float
     known: Optional[Mapping[str, str]]
+    keep: Optional[Callable[[Host], object]] = None
+
+
+class Keeping:
+    """Runs `keep` when its look is over, one at a time for each resource: it writes to storage, which may hang."""
+
+    def __init__(self, run: Run = run) -> None:
+        # No time limit: a shell that is killed leaves its hanging child behind, and the next one would add another.
+        self._host = Host(lambda argv, *, timeout_s, **more: run(argv, timeout_s=float("inf"), **more))
+        self._turns: Dict[Tuple[str, str], threading.Lock] = {}
+
+    def after(self, order: Order, looked: Looked) -> None:
+        if looked.keep is None:
+            return
+        turn = self._turns.setdefault((order.group, order.resource), threading.Lock())
+        if turn.acquire(blocking=False):
+            try:
+                with contextlib.suppress(SundogError, OSError):     # it is well all the same
+                    looked.keep(self._host)
+            finally:
+                turn.release()
 
 
 class Beheld(Host):
@@ -68,8 +93,7 @@ def look(answers: Answers, order: Order, reserve: Optional[Reserve] = None) -> L
         if found.answer == GOOD and (order.identify or is_other is not None and is_other(host, params, order.known)):
             known = identity(kind, host, params)
         if found.answer == GOOD and hasattr(kind, "keep"):
-            with contextlib.suppress(SundogError, OSError):         # it is well all the same
-                kind.keep(host, params)
+            return Looked(found, host.newest, known, lambda patient: kind.keep(patient, params))
     except SundogError as error:
         found = Look(UNSURE, f"{error.what} (it said: {error.said})" if error.said else error.what)
     except OSError as error:

@@ -13,7 +13,7 @@ from sundog.monitord.alerts import Alerts
 from sundog.monitord.answers import Answers
 from sundog.monitord.judge import GOOD, UNSURE, Look
 from sundog.monitord.lateness import Lateness
-from sundog.monitord.look import Looked, look
+from sundog.monitord.look import Keeping, Looked, look
 from sundog.monitord.watch import Order, Watch
 from sundog.solaris.log import log
 
@@ -50,7 +50,7 @@ class Rounds:
         self._history, self._timings_at = history.History(say, folder), 0.0
         self._installed, self._is_old = installed(), False
         self._hurry_at, self._hurried_at = float("inf"), float("-inf")
-        self._reserves = Reserves()
+        self._reserves, self._keeping = Reserves(), Keeping()
 
     def go_on(self) -> None:
         """Until a coordinator of another version starts. Raises BrokenPipeError when nobody wants to know any more."""
@@ -125,6 +125,7 @@ class Rounds:
     def _look(self, order: Order) -> None:
         looked = look(self._answers, order, self._reserves.of(order.group))
         self._events.put(lambda now: self._found(order, looked, now))
+        self._keeping.after(order, looked)
 
     def _found(self, order: Order, looked: Looked, now: float) -> None:
         found = looked.look

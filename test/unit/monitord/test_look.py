@@ -10,10 +10,10 @@ from sundog.errors import SundogError
 from sundog.kinds import Condition, State
 from sundog.monitord.answers import Answers
 from sundog.monitord.judge import BAD, GOOD, PROBE, SECOND, UNSURE
-from sundog.monitord.look import look
+from sundog.monitord.look import Keeping, look
 from sundog.monitord.watch import Order, Spec
 from sundog.resource import exec as exec_
-from sundog.resource import zpool
+from sundog.resource import nfs_share, zpool
 from sundog.solaris.run import Done
 from sundog.solaris.storage import pooldisks
 
@@ -78,10 +78,37 @@ def test_what_the_next_host_needs_is_kept_after_good_looks_and_spoils_none(monke
         kept.append(p.pool)
         raise SundogError("the disk is full")
     monkeypatch.setattr(zpool, "keep", keep, raising=False)
-    for state, answer in ((State(Condition.ONLINE), GOOD), (State(Condition.OFFLINE), BAD)):
-        monkeypatch.setattr(zpool, "probe", lambda host, p, state=state: state)
-        assert look(Answers(Commands()), order(pool="tank")).look.answer == answer
-    assert kept == ["tank"]
+    keeping = Keeping()
+    for state, answer in ((Condition.ONLINE, GOOD), (Condition.OFFLINE, BAD), (Condition.ONLINE, GOOD)):
+        monkeypatch.setattr(zpool, "probe", lambda host, p, state=state: State(state))
+        looked = look(Answers(Commands()), order(pool="tank"))
+        assert looked.look.answer == answer
+        keeping.after(order(pool="tank"), looked)
+    assert kept == ["tank", "tank"]
+
+
+def test_a_pool_that_hangs_holds_one_process_and_no_look_at_its_share(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(nfs_share, "probe", lambda host, p: State(Condition.ONLINE))
+    begun, back = threading.Event(), threading.Event()
+    limits: List[float] = []
+
+    def hangs(argv: Sequence[str], *, timeout_s: float, input: Any = None) -> Done:
+        limits.append(timeout_s)
+        begun.set()
+        assert back.wait(60)
+        return Done(tuple(argv), 1, "", "No space left on device", False, 0.0)
+    keeping, share = Keeping(hangs), order("nfs-share", path="/shop")
+    looked = look(Answers(hangs), share)
+    assert looked.look.answer == GOOD and not limits
+    first = threading.Thread(target=keeping.after, args=(share, looked))
+    first.start()
+    assert begun.wait(60)
+    keeping.after(share, looked)
+    assert limits == [float("inf")]
+    back.set()
+    first.join()
+    keeping.after(share, looked)
+    assert len(limits) == 2
 
 
 def test_what_a_command_that_was_killed_has_not_said_speaks_against_nobody(monkeypatch: pytest.MonkeyPatch) -> None:
