@@ -78,7 +78,7 @@ class Rounds:
     def _pass_time(self, now: float) -> None:
         if now >= self._hurry_at:
             self._hurry_at, self._hurried_at = float("inf"), now
-            self._watch.hurry(now, "floating-ip")
+            self._watch.network_changed(now)
             self._teller.tell([{"op": "network"}])
         self._watch.pass_time(now)
         for order in self._watch.orders:

@@ -207,11 +207,11 @@ class Watch:
             if item.wake_at == at and self._lives(item):
                 self._due(item, now, at)
 
-    def hurry(self, now: float, type_name: str) -> None:
-        """The system says that something has changed which all resources of a type may feel."""
+    def network_changed(self, now: float) -> None:
+        """The system says that an address or a link has changed: what may feel that is looked at now."""
         for group in self.groups.values():
             for item in group.items.values():
-                if item.spec.type == type_name:
+                if not item.spec.is_monitor and trait(item.spec.type, "ON_NETWORK"):
                     item.urgent_at = now
                     if (item.group, item.resource, False) not in self._out:
                         self._wake(item, now)

@@ -29,6 +29,7 @@ RESOURCES = Family("sundog.resource", "resource", {
     "IN_CONTRACT": False,               # what it leaves running is in the contract of its instance, and SMF ends it
     "CARRIES": False,                   # programs of what needs it may be on it
     "ASKS_ALONE": False,                # its probe asks a command of its own, which no other look shares
+    "ON_NETWORK": False,                # it is looked at as soon as an address or a link of the host changes
 })
 module, names, parameters, trait, hook = (
     RESOURCES.module, RESOURCES.names, RESOURCES.parameters, RESOURCES.trait, RESOURCES.hook)

@@ -19,6 +19,7 @@ TITLE = "floating IP address"
 EXAMPLE = "{type: floating-ip, address: 10.0.0.100/24}"
 METHODS_S = (120, 120)
 STARTING, STOPPING = "comes up", "is being taken away"
+ON_NETWORK = True
 
 #: Duplicate address detection: up to some seconds, and longer on links with spanning tree (in.ndpd(8), ip(4P)).
 DETECTION_S = 30.0

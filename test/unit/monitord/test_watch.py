@@ -1,6 +1,8 @@
 """When the monitor looks at what, and what it tells: a world of looks that answer at once, or never."""
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
+import pytest
+
 from sundog.monitord.judge import BAD, GOOD, PROBE, SECOND, UNSURE, Look
 from sundog.monitord.watch import Order, Watch
 
@@ -86,11 +88,11 @@ def test_what_no_restart_helps_has_five_seconds_to_pass_however_often_the_system
     for lasts_s, told in ((4.0, []), (6.0, [("ip", BAD, "no link")])):
         world.answers["ip"] = Look(BAD, "no link", "move")
         for _ in range(2):
-            world.watch.hurry(world.now, "floating-ip")
+            world.watch.network_changed(world.now)
             world.pass_s(lasts_s / 2)
         assert world.told == told
         world.answers["ip"] = WELL
-        world.watch.hurry(world.now, "floating-ip")
+        world.watch.network_changed(world.now)
         world.pass_s(1)
     assert world.told[1:] == [("ip", GOOD, "fine")]
 
@@ -203,12 +205,13 @@ def test_what_it_needs_is_looked_at_before_a_resource_is_called_ill() -> None:
     assert world.last("db") == (BAD, "refused")
 
 
-def test_the_system_itself_hurries_a_look() -> None:
-    world = World(ip=resource("floating-ip"), data=resource())
+@pytest.mark.parametrize("type_name", ["floating-ip", "vnic"])
+def test_the_system_itself_hurries_a_look(type_name: str) -> None:
+    world = World(ip=resource(type_name), data=resource())
     world.pass_s(10)
     world.answers["ip"] = Look(BAD, "gone")
     looked = len(world.looks)
-    world.watch.hurry(world.now, "floating-ip")
+    world.watch.network_changed(world.now)
     world.pass_s(0)
     assert [name for _, name, _ in world.looks[looked:]] == ["ip", "ip"]
     assert world.last("ip") == (BAD, "gone")
