@@ -37,18 +37,19 @@ def words_of(group: str, resource: str, params: Record) -> Iterator[Place]:
 
 def check(top: Record, topology: Topology, fetch: Fetch, report: Report) -> Dict[str, str]:
     """All checks of the groups. The texts of the files that they name, by name."""
+    texts = read_files(top, fetch, report)
     for group, spec in top.record("groups").records():
         check_nodes(group, spec, top.record("nodes"), report)
         check_needs(group, spec.record("resources"), report)
-        check_zone_addresses(group, spec.record("resources"), report)
+        check_zone_addresses(group, spec.record("resources"), texts, report)
         check_order(group, spec.record("resources"), report)
     check_exclusive(top, report)
     check_partitions(top, report)
     check_beneath(top, report)
     if not single.is_on(top):
-        check_floating(top, topology, report)
+        check_floating(top, topology, texts, report)
         check_pools(top, report)
-    return read_files(top, fetch, report)
+    return texts
 
 
 def check_nodes(group: str, spec: Record, nodes: Record, report: Report) -> None:
@@ -157,14 +158,16 @@ def check_beneath(top: Record, report: Report) -> None:
                        f"add {base.resource} to its needs", WARNING)
 
 
-def check_floating(top: Record, topology: Topology, report: Report) -> None:
+def check_floating(top: Record, topology: Topology, texts: Dict[str, str], report: Report) -> None:
     """Every node of a group needs an address in the network of each floating address that it may carry."""
+    alone = {zone for zone, (file, text) in zone_files(list(words(top)), texts).items() if file.own_network(text)}
+    uncarried = {one[:2] for one in words(top) if isinstance(one.word, ZoneName) and one.word in alone}
     for place in words(top):
         if not isinstance(place.word, Cidr):
             continue
-        net = topology.network_of(place.word.address)
+        net, carried = topology.network_of(place.word.address), place[:2] not in uncarried
         if net is None:
-            if topology.whole:
+            if topology.whole and carried:
                 report.say(place.mark, f"address {place.word} of {place.group}.{place.resource} is outside every "
                            f"network of the cluster ({topology.described()})",
                            "correct it, or name its network under networks")
@@ -174,16 +177,25 @@ def check_floating(top: Record, topology: Topology, report: Report) -> None:
                        f"network {net.name} {net.net}", f"write {place.word.address}/{net.net.prefixlen}", WARNING)
         nodes = top.record("groups").record(place.group).value("nodes", ())
         for node in dict.fromkeys(found.value for found in nodes):
-            if node in top.record("nodes") and (node, net.name) not in topology.seats:
+            if carried and node in top.record("nodes") and (node, net.name) not in topology.seats:
                 report.say(place.mark, f"node {node} has no address in network {net.name}, so it cannot carry "
                            f"{place.word} of {place.group}.{place.resource}",
                            f"give {node} an address in {net.net}, or take it out of groups.{place.group}.nodes")
 
 
-def check_zone_addresses(group: str, resources: Record, report: Report) -> None:
+def zone_files(places: List[Place], texts: Dict[str, str]) -> Dict[str, Tuple[FileName, str]]:
+    """Zone -> the file that it is made from, and its text."""
+    files = {one[:2]: (one.word, texts.get(one.word, "")) for one in places if isinstance(one.word, FileName)}
+    return {str(one.word): files[one[:2]] for one in places if one.word.exclusive == "zone" and one[:2] in files}
+
+
+def check_zone_addresses(group: str, resources: Record, texts: Dict[str, str], report: Report) -> None:
     """An address for a zone needs it up; through any other address the zone is not reached."""
     held = {name: list(words_of(group, name, params)) for name, params in resources.records()}
     zones = {str(one.word): name for name, places in held.items() for one in places if one.word.exclusive == "zone"}
+    files = zone_files([one for places in held.values() for one in places], texts)
+    against = {zone: file.against_address(text) for zone, (file, text) in files.items()}
+    instead = "remove it: the zone sets its address itself, and a monitor of type tcp watches that"
     # A service, a share or a command of the host itself may be what answers.
     served = any(isinstance(one.word, (Fmri, Command)) or one.word.before_address
                  for places in held.values() for one in places)
@@ -198,10 +210,12 @@ def check_zone_addresses(group: str, resources: Record, report: Report) -> None:
         elif meant is not None and zones[zone] not in needs and needs <= set(held):
             report.say(meant.mark, f"{group}.{name} is for zone {zone} and does not need it: a zone that does "
                        "not run takes no address", f"write needs: [{zones[zone]}]")
+        elif meant is not None and against.get(zone):
+            report.say(meant.mark, f"{group}.{name} cannot start: {against[zone]}", instead, WARNING)
         elif meant is None and zones and not served:
             one = next(iter(zones))
             report.say(resources.record(name).mark, f"{group}.{name} answers ping, and no request reaches zone {one} "
-                       "by it", f"write zone: {one}, needs: [{zones[one]}]", WARNING)
+                       "by it", instead if against.get(one) else f"write zone: {one}, needs: [{zones[one]}]", WARNING)
 
 
 def check_order(group: str, resources: Record, report: Report) -> None:

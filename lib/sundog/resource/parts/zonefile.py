@@ -28,6 +28,18 @@ class ZoneFile(FileName):
             found.append((f"brand {name} is not one that Sundog knows", "try a move before you rely on it"))
         return found
 
+    @classmethod
+    def own_network(cls, text: str) -> bool:
+        return ip_type(text) == "exclusive"
+
+    @classmethod
+    def against_address(cls, text: str) -> str:
+        name = settings(text).get("brand", "")
+        # Into a zone that shares the stack the host itself places an address.
+        if brand(name).ipadm or brand(name).smf and ip_type(text) == "shared":
+            return ""
+        return f"a zone of brand {name} has no ipadm that tells of its addresses"
+
 
 def text_of(path: str) -> Optional[str]:
     try:
@@ -80,7 +92,7 @@ def parts(text: str) -> Iterator[Tuple[str, Dict[str, str]]]:
             inner[name.strip()] = _plain(value.strip())
         elif word == "end" and kind:
             yield kind, inner
-            kind = ""
+            kind, inner = "", {}
 
 
 def places(text: str) -> List[str]:
@@ -103,6 +115,18 @@ def links(text: str) -> List[str]:
     found = [one.get("global-nic") or one.get("physical") if kind == "net" else one.get("lower-link")
              for kind, one in parts(text) if kind in ("net", "anet")]
     return [name for name in found if name and name != "auto"]
+
+
+def ip_type(text: str) -> str:
+    """"shared" or "exclusive", also by what only such a zone may have; "" where it is left to the host's template."""
+    networks = [(kind, one) for kind, one in parts(text) if kind in ("net", "anet")]
+    own = any(kind == "anet" or {"allowed-address", "global-nic"} & set(one) for kind, one in networks)
+    return settings(text).get("ip-type", "exclusive" if own else "")
+
+
+def admins(text: str) -> List[Dict[str, str]]:
+    """Who is given authorisations for the zone, and which."""
+    return [one for kind, one in parts(text) if kind == "admin"]
 
 
 def _plain(value: str) -> str:

@@ -13,7 +13,7 @@ _UPDATED: Words = ("-u",)
 _LAST: Words = ("-x", "attach-last-booted-zbe")
 _SAME: Words = (*_LAST, "-x", "deny-zbe-clone")
 _NO_SMF = ("whether its services run is not seen from the host",
-           "add an exec resource whose probe asks them, or watch their address")
+           "give the group a monitor that asks them, as one of type tcp")
 
 
 class Brand(NamedTuple):
@@ -27,22 +27,23 @@ class Brand(NamedTuple):
     stop_s: float = 120.0                               # to shut down; the host's own limit is 100 s
     machine: str = ""                                   # the process that a halt would wait for, for half an hour
     smf: bool = True                                    # its services are seen from the global zone
+    ipadm: bool = True                                  # it tells of its addresses by zlogin ZONE ipadm
     cannot: Tuple[Tuple[str, str], ...] = ()            # what `sundog check` says, and what to do
 
 
 BRANDS: Dict[str, Brand] = {
     "solaris": Brand((_SAME, (*_UPDATED, *_SAME), _LAST, (*_UPDATED, *_LAST)), let_go=("unavailable",), packaged=True),
     "solaris-kz": Brand((_PLAIN,), force=("-x", "force-takeover"), let_go=("unavailable",), files=False, smf=False,
-                        cannot=(_NO_SMF,)),
-    "solaris10": Brand(let_go=("unavailable",)),
+                        ipadm=False, cannot=(_NO_SMF,)),
+    "solaris10": Brand(let_go=("unavailable",), ipadm=False),
     "ipkg": Brand(stale="var/pkg/linked", roots=True, packaged=True),
     "lipkg": Brand(stale="var/pkg/linked", roots=True, packaged=True),
     "sparse": Brand(roots=True, packaged=True),
     "pkgsrc": Brand(roots=True, packaged=True),
     "illumos": Brand((_PLAIN,)),
-    "lx": Brand((_PLAIN,), smf=False, cannot=(_NO_SMF,)),
-    "bhyve": Brand((_PLAIN,), stop_s=420.0, machine="bhyve", smf=False, cannot=(_NO_SMF,)),
-    "kvm": Brand((_PLAIN,), stop_s=180.0, smf=False, cannot=(_NO_SMF,)),
+    "lx": Brand((_PLAIN,), smf=False, ipadm=False, cannot=(_NO_SMF,)),
+    "bhyve": Brand((_PLAIN,), stop_s=420.0, machine="bhyve", smf=False, ipadm=False, cannot=(_NO_SMF,)),
+    "kvm": Brand((_PLAIN,), stop_s=180.0, smf=False, ipadm=False, cannot=(_NO_SMF,)),
 }
 #: Of a brand that is not in the table: as all were treated at first.
 OTHER = Brand(roots=True)
