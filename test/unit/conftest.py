@@ -4,6 +4,7 @@ from typing import Iterator
 import pytest
 
 from sundog.daemon import main
+from sundog.resource import zone
 from sundog.solaris.net import neighbours
 from sundog.solaris.storage import pooldisks
 
@@ -15,5 +16,6 @@ def notes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(pooldisks, "FOLDER", str(folder / "pools"))
         patch.setattr(neighbours, "ASKED", str(folder / "addresses"))
+        patch.setattr(zone, "LOCKS", str(folder.parent))
         patch.setattr(main, "reset", lambda how: None)
         yield

@@ -9,11 +9,14 @@ known={}) -> List[Problem]`. All are idempotent: start of what is started is suc
 * `lost(host, p) -> str`: why neither it nor what is on it can stop before a reset of the host; "" if they can;
 * `settles_s(p)`: so long after its start it may yet be about to come up;
 * `lacks(p, files) -> List[Problem]`: what this host lacks for it, told from its configuration alone;
+* `brings(host, p) -> Dict[str, str]`: what its start would make here; the preflights of its group find it in `known`;
 
 which change nothing, and
 
 * `came_up(host, p) -> bool`: after a boot: is it here, where no start has been? It tidies what the last crash left;
-* `keep(host, p)`: after each good look: note with the group's data what its next host needs to know;
+* `keep(host, p)`: after good looks: note with the group's data what its next host needs to know. One at a time, and
+  without a time limit;
+* `tidy(host, p)`: before each preflight of a standby: bring up to date what an earlier start has left here;
 * `end(host, p, fmri)`: stop what SMF has given up; without it its processes are ended, then `stop` is called;
 * `stopped_within_s(p)`: all that a good stop takes;
 * `in_smf(p)`: what its instance has besides its parameters: {"GROUP TYPE": {"PROPERTY": "TYPE: VALUE"}}.

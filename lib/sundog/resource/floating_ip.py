@@ -237,7 +237,7 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Prob
                                    f"ipadm delete-addr {holder.name}")]
     if p.zone is not None:
         from sundog.resource.parts import zoneaddress
-        if zoneaddress.alone(host, p.zone):
+        if zoneaddress.will_be_alone(host, p.zone, known):
             return problems
     try:
         name, _ = carrier(p, present, host.run)

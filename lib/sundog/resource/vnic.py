@@ -140,6 +140,12 @@ def holders(host: Host, p: Params, everybody: bool = False) -> List[str]:
             if everybody or not one.name.endswith(f"/{label(one.address)}")]
 
 
+def brings(host: Host, p: Params) -> Dict[str, str]:
+    """Its link, which a zone of the group may have its network on."""
+    from sundog.resource.parts import zoneneeds
+    return {zoneneeds.link(p.vnic): p.over}
+
+
 def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
     """Is there a link for it that works, and is its name free?"""
     there = links(host)

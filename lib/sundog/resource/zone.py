@@ -1,7 +1,9 @@
 """zone: a non-global zone that moves with its pool. Its configuration travels in the cluster's own."""
+import contextlib
+import fcntl
 import os
 import time
-from typing import Annotated, Dict, List, Mapping, NamedTuple, Optional
+from typing import Annotated, Dict, Iterator, List, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import ZoneName
 from sundog.errors import ConfigProblem, SundogError
@@ -22,6 +24,7 @@ METHODS_S = (2400, 1800)
 STARTING, STOPPING = "boots", "shuts down"
 
 CONFIGURED = "/var/sundog/zones"        # what this host's zones were configured from
+LOCKS = "/var/run/sundog"
 BRANDS = "/usr/lib/brand"
 DOORS = "/var/run/zones"
 PKILL = "/usr/bin/pkill"
@@ -50,6 +53,25 @@ def start(host: Host, p: Params, permit: Permit) -> None:
 
     Raises ConfigProblem, ZoneNotInstalled, ZoneFailed, RootUnknown.
     """
+    with turn(p.zone, wait=True):
+        bring_up(host, p, permit)
+
+
+@contextlib.contextmanager
+def turn(zone: str, wait: bool) -> Iterator[bool]:
+    """Is it the caller's? A configuration must not be deleted under a start."""
+    with contextlib.ExitStack() as held:
+        try:
+            lock = os.open(f"{LOCKS}/zone.{zone}.lock", os.O_RDWR | os.O_CREAT, 0o600)
+            held.callback(os.close, lock)
+            fcntl.flock(lock, fcntl.LOCK_EX if wait else fcntl.LOCK_EX | fcntl.LOCK_NB)
+            mine = True
+        except OSError:                 # a full /var/run must fail no start
+            mine = False
+        yield mine
+
+
+def bring_up(host: Host, p: Params, permit: Permit) -> None:
     found = zones.zones(host.run).get(p.zone)
     state = found.state if found is not None else "configured"
     wrong = other(p, found)
@@ -232,6 +254,17 @@ def came_up(host: Host, p: Params) -> bool:
     return False
 
 
+def tidy(host: Host, p: Params) -> None:
+    """Configure a detached zone anew whose administrators have changed: zonecfg(8) keeps their rights on the host."""
+    text, before = zonefile.text_of(carried(p)), zonefile.text_of(os.path.join(CONFIGURED, p.zone))
+    if text is None or before is None or zonefile.admins(text) == zonefile.admins(before):
+        return
+    with turn(p.zone, wait=False) as mine:
+        found = zones.zones(host.run).get(p.zone) if mine else None
+        if found is not None and found.state == "configured":
+            configure(host, p, found)
+
+
 def probe(host: Host, p: Params) -> State:
     """Does it run, and does its own SMF run its services? Two commands for all zones of the host."""
     found = zones.zones(host.run).get(p.zone)
@@ -289,6 +322,15 @@ def known(host: Host, p: Params) -> Dict[str, str]:
     return {zoneneeds.thing(p.zone): zoneneeds.told(host, found, zonefile.text_of(carried(p)) or "")}
 
 
+def brings(host: Host, p: Params) -> Dict[str, str]:
+    """The ip-type that it would have here, on which depends what its address needs of the host."""
+    from sundog.resource.parts import zoneaddress
+    from sundog.solaris.release import release
+    found = zones.zones(host.run).get(p.zone)
+    kind = found.ip if found is not None and not changed(p) else zonefile.ip_type(zonefile.text_of(carried(p)) or "")
+    return {zoneaddress.stack(p.zone): kind or ("exclusive" if release(host.run).startswith("11.") else "shared")}
+
+
 def lacks(p: Params, files: Mapping[str, str]) -> List[Problem]:
     problem = brand_problem(p.zone, files.get(p.config, ""))
     return [problem] if problem is not None else []
@@ -316,7 +358,7 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Prob
         refused = autoboot(p.zone)
         problems.append(Problem(refused.what, refused.remedy))
     problems += [wrong for wrong in (brand_problem(p.zone, text), other(p, found)) if wrong is not None]
-    problems += zoneneeds.problems(host, p.zone, zoneneeds.of(known, p.zone), text)
+    problems += zoneneeds.problems(host, p.zone, known, text)
     if found is not None and found.state not in AT_REST:
         problems.append(Problem(f"zone {p.zone} is {found.state} here although its group does not run here",
                                 ending(p.zone, found.state)))

@@ -60,3 +60,90 @@ def test_a_volume_of_the_groups_own_target_holds_up_no_move(monkeypatch: pytest.
     pool, by_hand = zpool.Params(PoolName("tank")), "tank/c is served as logical unit 6c, until stmfadm delete-lu -k 6c"
     assert zpool.holders(here, pool) == [by_hand] and system.served_volumes(here) == by_hand
     assert len(zpool.holders(here, pool, everybody=True)) == 3
+
+
+NIC = "nic: {type: vnic, vnic: shop0, over: net0}"
+IP = "ip: {type: floating-ip, address: 10.7.0.100/24, zone: web1, needs: [zone]}"
+
+
+@pytest.fixture
+def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.setattr(zone, "CARRIED", str(tmp_path))
+    monkeypatch.setattr(zone, "CONFIGURED", str(tmp_path / "configured"))
+    return tmp_path / "web1.cfg"
+
+
+def read(resources: str, text: str) -> Any:
+    return examine(CLUSTER % resources, name="cluster.yaml", types=parameters(), fetch=lambda _: text)
+
+
+def standby(release: str = "omnios-r151050-1a", zones: str = "") -> Any:
+    here, script = host(zoneadm_list=(0, zones, ""), zonecfg=NOTHING, uname=(0, f"{release}\n", ""),
+                        dladm=(0, "net0:phys:up:\n", ""))
+    script.answers.update({"ipadm show-if": (0, "net0:ok\n", ""),
+                           "ipadm show-addr": (0, "net0/v4:static:ok:10.0.0.1/24\n", "")})
+    return here
+
+
+@pytest.mark.parametrize(("link", "unfit"), [("shop0", []), ("shop1", ["zone"])])
+def test_a_standby_needs_no_link_that_the_group_makes(file: Path, link: str, unfit: List[str]) -> None:
+    file.write_text(f"create -b; set ip-type=exclusive; add net; set physical={link}; end")
+    assert [name for name, _ in problems_of(standby(), read(NIC, "").cluster.groups["web"])] == unfit
+
+
+@pytest.mark.parametrize(("text", "release", "zones", "fits"), [
+    ("create -b; set ip-type=exclusive", "omnios-r151050-1a", "", True),
+    ("create -b; add net; set physical=net0; set allowed-address=10.7.0.100/24; end", "omnios-r151050-1a", "", True),
+    ("create -b", "omnios-r151050-1a", "", False),
+    ("create", "11.4.42.111.0", "", True),
+    ("create; set ip-type=shared", "11.4.42.111.0", "", False),
+    ("create -b", "omnios-r151050-1a", "-:web1:configured:/tank/web1::ipkg:excl\n", True)])
+def test_a_zone_with_its_own_stack_needs_no_address_of_the_standby(file: Path, text: str, release: str, zones: str,
+                                                                   fits: bool) -> None:
+    file.write_text(text)
+    cluster, this = read(IP, "set ip-type=exclusive").cluster, ThisHost()
+    this._looks = standby(release, zones)
+    assert (not problems_of(this._looks, cluster.groups["web"])) is fits
+    assert (not this.cut_off(cluster, "n2", ())) is fits
+
+
+def test_an_address_of_a_zone_that_shares_the_stack_is_in_a_network_of_the_hosts() -> None:
+    assert "outside every network" in str(read(IP, "set ip-type=shared").problems)
+
+
+@pytest.mark.parametrize(("text", "warned"), [
+    ("set brand=lx", True), ("set brand=bhyve", True), ("set brand=kvm", True), ("create -t SYSsolaris-kz", True),
+    ("set brand=solaris10", True), ("set brand=solaris10; set ip-type=shared", False), ("set brand=sparse", False)])
+def test_a_check_warns_of_an_address_for_a_zone_without_ipadm(text: str, warned: bool) -> None:
+    address = IP.replace("10.7.", "10.0.")
+    found = read(address, text)
+    said = [str(one) for one in found.problems if "web.ip cannot start" in str(one)]
+    assert found.cluster is not None and len(said) == warned and all("tcp" in one for one in said)
+    assert ("write zone: web1" not in str(read(address.replace("zone: web1, ", ""), text).problems)) is warned
+
+
+ADMINS = "create -b\nadd admin; set user=ann; set auths=manage; end\nadd admin; set user=bob; set auths=manage; end\n"
+WITHOUT_BOB = ADMINS.rpartition("add")[0]
+
+
+@pytest.mark.parametrize(("before", "now", "state", "anew"), [
+    (ADMINS, WITHOUT_BOB, "configured", True), (ADMINS, ADMINS.replace("manage", "login"), "configured", True),
+    (ADMINS, ADMINS + "set bootargs=-v", "configured", False), (ADMINS, WITHOUT_BOB, "installed", False),
+    (ADMINS, WITHOUT_BOB, "running", False), (None, WITHOUT_BOB, "configured", False)])
+def test_a_former_owner_follows_the_administrators_in_the_zones_file(file: Path, before: Any, now: str, state: str,
+                                                                     anew: bool) -> None:
+    file.write_text(now)
+    if before is not None:
+        Path(zone.CONFIGURED).mkdir()
+        Path(zone.CONFIGURED, "web1").write_text(before)
+    this = ThisHost()
+    this._looks = standby(zones=f"-:web1:{state}:/tank/web1::ipkg:excl\n")
+    cluster, asked = read("", "").cluster, this._looks.run.asked
+    with zone.turn("web1", wait=True):                  # as a start does
+        this.unfit(cluster, "n2", ())
+    this.unfit(cluster, "n2", ("web",))
+    assert not [line for line in asked if "delete" in line]
+    for _ in range(2):
+        this.unfit(cluster, "n2", ())
+    assert [line for line in asked if line.startswith("zonecfg") and "info" not in line] == (
+        ["zonecfg -z web1 delete -F", f"zonecfg -z web1 -f {file}"] if anew else [])

@@ -3,7 +3,6 @@ import contextlib
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import replace
 from functools import partial
 from typing import Dict, List, Mapping, Optional, Sequence, Tuple
 
@@ -18,7 +17,7 @@ from sundog.daemon.groups.findings import Seen
 from sundog.errors import SundogError
 from sundog.kinds import defect
 from sundog.resource.parts.instances import batch, deletion, time_limits
-from sundog.resource.parts.preflight import once, problems_of
+from sundog.resource.parts.preflight import once, problems_of, tidy
 from sundog.solaris.contract import end_all, go_on
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed, CommandNotRun, Done, run
@@ -181,6 +180,8 @@ class ThisHost(Surroundings):
     def unfit(self, cluster: Cluster, node: str, active: Tuple[str, ...],
               known: Mapping[str, Mapping[str, str]] = {}) -> Dict[str, str]:
         waiting = [group for group in cluster.groups.values() if node in group.nodes and group.name not in active]
+        with self._looking:
+            tidy(self._looks, waiting)
         found = self._problems(cluster, node, waiting, known)
         return {name: "; ".join(problems) for name, problems in found.items() if problems}
 
@@ -204,7 +205,7 @@ class ThisHost(Surroundings):
             addresses = tuple(one for one in group.resources if any(
                 isinstance(word, Cidr) or getattr(word, "exclusive", "") == "vnic" for word in one.words))
             if node in group.nodes and group.name not in active:
-                for name, text in problems_of(looks, replace(group, resources=addresses), {})[:1]:
+                for name, text in problems_of(looks, group, only=addresses)[:1]:
                     found[group.name] = f"{name}: {text}"
         return found
 

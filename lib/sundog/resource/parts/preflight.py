@@ -1,12 +1,14 @@
 """What speaks against a group on a host where it does not run: each of its resources is asked for its preflight."""
+import contextlib
 import threading
 from typing import Callable, Dict, List, Mapping, Optional, Sequence, Tuple
 
 from sundog import resource
-from sundog.config.model import Group
+from sundog.config.model import Group, Resource
 from sundog.errors import SundogError
 from sundog.kinds import defect
 from sundog.solaris.host import Host
+from sundog.solaris.log import log
 from sundog.solaris.run import Done, Run, never
 
 
@@ -27,10 +29,13 @@ def once(run: Run, over: Callable[[], bool] = never) -> Run:
     return asked
 
 
-def problems_of(host: Host, group: Group, known: Mapping[str, str] = {}) -> List[Tuple[str, str]]:
-    """Each with the name of its resource. `known`: what the cluster tells its things by."""
+def problems_of(host: Host, group: Group, known: Mapping[str, str] = {},
+                only: Optional[Sequence[Resource]] = None) -> List[Tuple[str, str]]:
+    """Each with the name of its resource. `known`: what the cluster tells its things by. `only`: those to be asked."""
     problems: List[Tuple[str, str]] = []
-    for one in group.resources:
+    asked = group.resources if only is None else only
+    known = {**known, **brought(host, group)} if asked else known
+    for one in asked:
         try:
             found = [*resource.RESOURCES.lacking(one.type),
                      *resource.module(one.type).preflight(host, one.params, known)]
@@ -43,3 +48,25 @@ def problems_of(host: Host, group: Group, known: Mapping[str, str] = {}) -> List
         except Exception as error:  # noqa: BLE001 (a defect in one type must not end the looks at all groups)
             problems.append((one.name, str(defect(one.type, error))))
     return problems
+
+
+def brought(host: Host, group: Group) -> Dict[str, str]:
+    """What the group's resources would make on this host."""
+    found: Dict[str, str] = {}
+    for one in group.resources:
+        with contextlib.suppress(Exception):            # its own preflight says what is wrong with it
+            brings = resource.hook(one.type, "brings")
+            found.update(brings(host, one.params) if brings is not None else {})
+    return found
+
+
+def tidy(host: Host, groups: Sequence[Group]) -> None:
+    """Of groups that do not run here. What fails is tried again the next time."""
+    for group in groups:
+        for one in group.resources:
+            try:
+                hook = resource.hook(one.type, "tidy")
+                if hook is not None:
+                    hook(host, one.params)
+            except Exception as error:  # noqa: BLE001 (as above)
+                log(f"sundog: what {group.name}.{one.name} has left on this host is not up to date: {error}")

@@ -4,7 +4,7 @@ Shared: an address belongs to one zone, which must be up, and goes with it when 
 Exclusive: the zone's own configuration has the address; the kernel brings it up and announces it as the zone boots.
 """
 import time
-from typing import List, Optional, Sequence
+from typing import List, Mapping, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.kinds import MOVE, RESTART, Condition, State
@@ -40,6 +40,16 @@ def alone(host: Host, zone: str, start: bool = False) -> bool:
         raise ZoneNotUp(f"zone {zone} is {found.state if found else 'not configured'}, so it can have no address",
                         "have the address need the resource of the zone: needs: [zone]")
     return found is not None and found.ip.startswith("excl")
+
+
+def stack(zone: str) -> str:
+    """A zone's ip-type among what a group brings."""
+    return f"stack of zone {zone}"
+
+
+def will_be_alone(host: Host, zone: str, known: Mapping[str, str]) -> bool:
+    """As `alone`, on a standby, where the zone may not be configured yet."""
+    return known[stack(zone)].startswith("excl") if stack(zone) in known else alone(host, zone)
 
 
 def addresses(host: Host, zone: str) -> List[AddressObject]:

@@ -55,9 +55,9 @@ def own_datasets(host: Host, names: Sequence[str]) -> List[str]:
     return [name for name in names if root and name.partition("/")[0] == root.partition("/")[0]]
 
 
-def problems(host: Host, name: str, needs: str, text: str) -> Iterator[Problem]:
+def problems(host: Host, name: str, known: Mapping[str, str], text: str) -> Iterator[Problem]:
     """What of it this host has not, as far as the zone's file still names it. Raises CommandFailed."""
-    wanted, _, rest = needs.partition(" ")
+    wanted, _, rest = known.get(thing(name), "").partition(" ")
     if wanted not in ("", ANY):
         here = release.release(host.run)
         if release.is_later(wanted, here):
@@ -72,16 +72,16 @@ def problems(host: Host, name: str, needs: str, text: str) -> Iterator[Problem]:
         elif place in named and not os.path.exists(place) or place in datasets and not zfs.exists(host.run, place):
             yield Problem(f"zone {name} uses {place}, which this host has not",
                           "make it here as well, or keep it on the group's pool")
-    yield from lacking_links(host, name, zonefile.links(text))
+    yield from lacking_links(host, name, [one for one in zonefile.links(text) if link(one) not in known])
 
 
 def lacking_links(host: Host, name: str, wanted: Sequence[str]) -> Iterator[Problem]:
-    """A VNIC is made on each host by hand. One of an IPMP group is an interface alone. Raises CommandFailed."""
+    """Of those that no resource makes. One of an IPMP group is an interface alone. Raises CommandFailed."""
     there = {*dladm.links(host.run), *ipadm.interfaces(host.run)} if wanted else set()
-    for link in wanted:
-        if link not in there:
-            yield Problem(f"zone {name} has its network on {link}, which this host has not",
-                          f"dladm show-link names its links; if it is a VNIC: dladm create-vnic -l LINK {link}")
+    for one in wanted:
+        if one not in there:
+            yield Problem(f"zone {name} has its network on {one}, which this host has not",
+                          f"dladm show-link names its links; if it is a VNIC: dladm create-vnic -l LINK {one}")
 
 
 def thing(name: str) -> str:
@@ -89,5 +89,6 @@ def thing(name: str) -> str:
     return f"zone {name}"
 
 
-def of(known: Mapping[str, str], name: str) -> str:
-    return known.get(thing(name), "")
+def link(name: str) -> str:
+    """A link among what a group brings."""
+    return f"link {name}"
