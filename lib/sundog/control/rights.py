@@ -61,14 +61,14 @@ def group_authorisations(group: str, zones: Sequence[str]) -> List[str]:
 
 
 def holds(held: Iterable[str], wanted: str) -> bool:
-    """As chkauthattr(3SECDB): a last `*` stands for any rest, and a name without `/OBJECT` for all objects."""
-    name, _, subject = wanted.partition("/")
-    for one in held:
-        pattern, slash, only = one.partition("/")
-        if (not slash or only == subject != "") and (
-                pattern == name or pattern.endswith("*") and name.startswith(pattern[:-1])):
-            return True
-    return False
+    """As svc.configd for svcadm, given the name with and without its `/OBJECT` (resource/parts/instances.py)."""
+    return any(_matches(one, name) for one in held for name in (wanted, wanted.partition("/")[0]))
+
+
+def _matches(pattern: str, name: str) -> bool:
+    """As _auth_match of libsecdb: only a last `*` counts, for any rest of the whole name but a right to grant."""
+    return pattern == name or pattern.endswith("*") and name.startswith(pattern[:-1]) \
+        and not name.rpartition(".")[2].startswith("grant")
 
 
 def rights_of(held: Sequence[str], zones: Mapping[str, Sequence[str]]) -> Rights:

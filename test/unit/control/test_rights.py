@@ -22,7 +22,10 @@ ANN, OPERATOR = Rights(groups=frozenset({"web"})), Rights(True, True)
 @pytest.mark.parametrize(("held", "rights"), [
     ("solaris.*", Rights(True, True, True)), ("solaris.sundog.configure", Rights(True, True, True)),
     ("solaris.smf.manage.sundog", OPERATOR), ("solaris.smf.manage.*", OPERATOR), ("solaris.sundog.read", Rights(True)),
-    ("solaris.smf.manage.sundog/web", ANN), ("solaris.zone.manage/web1", ANN), ("solaris.zone.*/web1", ANN),
+    ("solaris.smf.manage.sundog/web", ANN), ("solaris.zone.manage/web1", ANN), ("solaris.zone.*/web1", Rights()),
+    ("solaris.zone.manage/*", ANN), ("solaris.zone.manage/web*", ANN), ("solaris.zone.manage/db*", Rights()),
+    ("solaris.zone.manage", ANN), ("solaris.zone.*", ANN), ("solaris.sundog.configure/*", Rights()),
+    ("solaris.smf.manage.sundog/*", Rights(groups=frozenset(ZONES))),
     ("solaris.zone.manage/a", Rights()), ("solaris.zone.login/web1", Rights()),
     ("solaris.smf.manage.sundog/", Rights()),
     ("solaris.sundog.configure/web", Rights()), ("solaris.*.read", Rights())])
