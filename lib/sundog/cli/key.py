@@ -146,6 +146,7 @@ def restart(session: Session, seats: Seats, old: Key, key: Key, new: Key) -> Non
         if time.monotonic() > until:
             raise TimedOut("the coordinator of this host has restarted, and has no lease yet",
                            "'sundog status' tells why; go on with the next node when it has")
+        session.step("the coordinator of this host restarts, and has no lease yet")
         time.sleep(_LOOK_S)
 
 

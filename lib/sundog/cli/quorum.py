@@ -152,6 +152,7 @@ def change(session: Session, edit: Edit, coming: Tuple[str, ...], going: Tuple[s
             why = answer["waits"] or "no reason told"
             raise TimedOut(f"applied, but the ledger's voters have not changed yet: {why}",
                            "sundog quorum status tells when they have")
+        session.step(answer["waits"] or "the voters change")
         time.sleep(_LOOK_S)
     warnings = brought(old, new)
     session.say("\n".join((f"the vote holders are {', '.join(sorted(names))}", *warnings)),

@@ -188,4 +188,5 @@ def _until_well(session: Session, node: str, before: Status, within_s: float, go
             well_since = now
         elif now >= well_since + 2 * timeouts_of(status)["timeout_s"]:
             return status
+        session.step(f"{node}: {'; '.join(wrong) or 'watching its new coordinator'}")
         time.sleep(_LOOK_S)

@@ -47,7 +47,11 @@ class Session:
         return control.ask(**request)
 
     def _waits(self) -> None:
-        self._progress.step("the coordinator works on it")
+        self.step("the coordinator works on it")
+
+    def step(self, text: str) -> None:
+        """What the command waits for now; shown at a terminal."""
+        self._progress.step(text)
 
     def close(self) -> None:
         """What was said of the present step is taken away."""

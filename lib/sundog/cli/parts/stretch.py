@@ -30,5 +30,6 @@ def stretched(session: Session, factor: float, for_s: int, group: str = "", reas
             break
         if time.monotonic() >= until:
             raise TimedOut("the stretch is accepted, but leases are not longer yet", "sundog timeouts show")
+        session.step("leases are not longer yet")
         time.sleep(_LOOK_S)
     return text
