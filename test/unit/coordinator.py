@@ -35,6 +35,7 @@ class Coordinator(socketserver.ThreadingUnixStreamServer):
         self.by = ""
         self.alone: Dict[str, str] = {}
         self.entries: List[Entry] = []
+        self.answers: Dict[str, Entry] = {}     # by operation, in place of the usual one
         self.asked: List[Entry] = []
         self.on_request: Callable[[Entry], Optional[Entry]] = lambda request: None
         self.changed = threading.Condition()
@@ -77,7 +78,10 @@ class Conversation(socketserver.StreamRequestHandler):
         self.server.by = request.pop("by", "")
         self.server.asked.append(request)
         try:
-            getattr(self, "on_" + request["op"].replace("-", "_"))(request)
+            if request["op"] in self.server.answers:
+                self.say({"ok": True, **self.server.answers[request["op"]]})
+            else:
+                getattr(self, "on_" + request["op"].replace("-", "_"))(request)
         except ConnectionError:
             # The client has heard enough.
             return

@@ -30,9 +30,11 @@ def command(session: Session, file: str, into: str, base: Optional[int], yes: bo
     The files that it names go with it. Every host checks it first; a file with an error is not applied, not even in
     part. The previous configuration is kept for 'sundog rollback'.
 
-    A running group whose resources change is restarted: at a terminal you are asked, a script needs --yes. An added
-    resource starts while its group runs. A node that FILE does not name leaves the cluster; at a terminal you are asked
-    first. Where no coordinator runs on this host, the files are installed here and take effect when it starts.
+    An added resource starts while its group runs. A running group whose resources change is restarted. A node that FILE
+    does not name leaves the cluster, and its groups move. Before a group stops or a node leaves you are asked at a
+    terminal; a script needs --yes.
+
+    Where no coordinator runs on this host, the files are installed here and take effect when it starts.
 
     \b
     Examples:
@@ -73,7 +75,7 @@ def foretold(session: Session, cluster: Cluster, base: Optional[int], check: boo
     status = session.control.status()
     outdated = f"configuration {base} is no longer in force" if base not in (None, status["config_version"]) else None
     return {"version": status["config_version"], "refusal": outdated, "interrupts": False, "hosts": {},
-            "nodes_removed": [name for name in status["nodes"] if name not in cluster.nodes]}
+            "groups": [], "nodes_removed": [name for name in status["nodes"] if name not in cluster.nodes]}
 
 
 def put_in_force(session: Session, cluster: Cluster) -> Tuple[str, int]:

@@ -236,6 +236,27 @@ def test_an_old_copy_throws_no_host_out_before_it_is_said_that_this_is_meant(
     assert sundog(file, "apply", "--yes", str(file)) == 0
 
 
+@pytest.mark.parametrize("command", ["apply", "rollback"])
+@pytest.mark.parametrize(("gone", "interrupts", "terminal"), [
+    (["n4"], True, False), (["n4"], True, True), (["n4"], False, False), ([], True, False)])
+def test_a_script_takes_no_host_out_and_moves_no_group_without_yes(
+        file: Path, coordinator: Coordinator, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch,
+        command: str, gone: List[str], interrupts: bool, terminal: bool) -> None:
+    groups = [{"group": "web", "action": "move"}] * interrupts + [{"group": "db", "action": "keep"}]
+    coordinator.answers = {
+        "diff": {"diff": {"version": 3, "refusal": None, "hosts": {}, "nodes_removed": gone, "interrupts": interrupts,
+                          "groups": groups}},
+        "versions": {"version": 3}, "rollback": {"text": "", "version": 4}}
+    monkeypatch.setattr("sys.stdin.isatty", lambda: terminal, raising=False)
+    words = [command, *[str(file)] * (command == "apply"), "--json"]
+    assert sundog(file, *words) == 1
+    told = json.loads(said(capsys)[0])
+    assert "--yes" in told["remedy"] and "db" not in told["error"].replace(str(file), "")
+    assert ("take n4 out" in told["error"], "move web" in told["error"]) == (bool(gone), interrupts)
+    assert command not in [one["op"] for one in coordinator.asked]
+    assert sundog(file, *words, "--yes") == 0 and coordinator.asked[-1]["op"] == command
+
+
 def test_apply_of_a_file_with_an_error_asks_nobody_and_installs_nothing(
         file: Path, coordinator: Coordinator, capsys: pytest.CaptureFixture[str]) -> None:
     file.write_text(GOOD.replace("[n1, n2]", "[n1, n4]"))

@@ -6,8 +6,9 @@ import time
 import pytest
 
 from sundog.cli.group import goes_on
+from sundog.cli.parts.changes import carry_out
 from sundog.cli.parts.progress import CLEAR, Progress
-from sundog.cli.parts.session import Failed
+from sundog.cli.parts.session import Failed, Session
 from sundog.control.client import Control
 from unit.cli.test_commands import coordinator, group, sundog  # noqa: F401 (fixtures)
 
@@ -46,6 +47,28 @@ def test_who_waits_for_a_group_sees_its_present_step(coordinator, sundog, monkey
     coordinator.on_request = moves
     assert sundog("group", "move", "web", "--timeout", "500ms")[0] == 4
     assert "web is stopping on n1: zone web1 shuts down" in said.getvalue()
+
+
+def test_an_upgrade_shows_what_it_waits_for(coordinator, sundog, monkeypatch):    # noqa: F811
+    node, shown = {"state": "up", "version": "1", "run": "old"}, []
+    coordinator.status.update(nodes={"n2": node}, timeouts={"timeout_s": 0.01})
+
+    def step(_, text):
+        shown.append(text)
+        if "no new coordinator" in text:
+            node["run"] = "new"
+    monkeypatch.setattr(Progress, "step", step)
+    assert sundog("upgrade", "--stretch", "1", "--run", "true", "--timeout", "30s")[0] == 0
+    assert "n2: no new coordinator has joined from n2" in shown and "n2: watching its new coordinator" in shown
+
+
+def test_a_change_shows_what_a_host_that_leaves_still_has(monkeypatch):
+    answers = [{"version": 5}, {"version": 4, "leaving": {"n3": "n3 votes"}}]
+    steps = []
+    monkeypatch.setattr(Progress, "step", lambda _, text: steps.append(text))
+    monkeypatch.setattr(Session, "ask", lambda *_, **request: answers.pop())
+    carry_out(Session(), op="apply")
+    assert steps == ["n3 votes"]
 
 
 def test_control_c_says_that_the_request_goes_on():

@@ -31,7 +31,8 @@ def checking(handler: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def confirming(handler: Callable[..., Any]) -> Callable[..., Any]:
-    return click.option("--yes", is_flag=True, help="Do not ask; stop and restart the groups that need it.")(handler)
+    return click.option("--yes", is_flag=True,
+                        help="Do not ask; interrupt the groups that need it, and take nodes out.")(handler)
 
 
 def exported_file(context: click.Context, argument: click.Parameter, path: str) -> str:
@@ -96,12 +97,20 @@ def agreed(session: Session, change: Mapping[str, Any], name: str, yes: bool) ->
     for text in [described(change)] if change["interrupts"] and not session.json else warnings(change):
         click.echo(show.fit(text), err=True)
     gone = ", ".join(change["nodes_removed"])
+    if not yes and not asks and (gone or change["interrupts"]):
+        raise Failed(f"nothing was applied: {name} would {_harm(change)}", "add --yes if that is meant")
     if asks and gone and not click.confirm(f"{name} does not name {gone}. Take that out of the cluster?", err=True):
         raise Failed("nothing was applied", f"if {name} is an old copy, make your change in a new one of "
                      f"{DIRECTORY}/cluster.yaml")
     if asks and change["interrupts"] and not click.confirm("Interrupt these groups?", err=True):
         raise Failed("nothing was applied")
     return yes or asks and bool(change["interrupts"])
+
+
+def _harm(change: Mapping[str, Any]) -> str:
+    gone = [f"take {node} out of the cluster" for node in change["nodes_removed"]]
+    return ", ".join(gone + [f"{one['action']} {one['group']}" for one in change["groups"]
+                             if one["action"] in ("stop", "restart", "move")])
 
 
 def carry_out(session: Session, **request: Any) -> Plain:
@@ -120,6 +129,7 @@ def carry_out(session: Session, **request: Any) -> Plain:
         if time.monotonic() > until:
             raise TimedOut("not applied yet: " + "; ".join(answer["leaving"].values()),
                            "it is to give that up, and gets nothing new; do the same again when it has: sundog status")
+        session.step("; ".join(answer["leaving"].values()))
         request["base_version"] = answer.get("version")
         time.sleep(_LOOK_S)
 

@@ -41,7 +41,7 @@ async function putInForce(cluster, op, words) {
   return answer;
 }
 
-/** `command` gets "--yes" if the change interrupts service. */
+/** `command` gets "--yes" if the change interrupts service, or takes a host out. */
 export function change(cluster, op, words, base, { command, done, warnings = [], ...action }) {
   let forecast;
   ask(cluster.name, "diff", words).then((answer) => { forecast = answer; });
@@ -52,7 +52,7 @@ export function change(cluster, op, words, base, { command, done, warnings = [],
       ? banner("bad", t("Configuration {n} was applied while you were editing.", { n: answer.diff.version }))
       : [warnings.map((text) => banner("warn", said(text))), consequences(answer)]),
     ready: () => Boolean(forecast?.ok && !forecast.diff.refusal && !overtaken()),
-    command: () => command(forecast?.diff?.interrupts && "--yes"),
+    command: () => command((forecast?.diff?.interrupts || forecast?.diff?.nodes_removed?.length > 0) && "--yes"),
     async run() {
       const answer = await putInForce(cluster, op, { ...words, base_version: base, stop: forecast.diff.interrupts, check: true });
       if (answer.ok) done?.(answer.version);
