@@ -1,4 +1,5 @@
 """`sundog monitor`: what monitors are answered now, what they were answered, and freezing one."""
+import os
 import time
 from collections import Counter
 from typing import Any, Dict, List, Optional
@@ -79,7 +80,8 @@ def test(session: Session, monitor: str, file: Optional[str], node: Optional[str
     """
     if file and node:
         raise click.UsageError("--file and --node exclude each other: a file is tried on this host")
-    answer = _ask(session, "monitor-test", monitor, node=node) if node else _tested(file or IN_FORCE, monitor)
+    asked = node or (None if file or os.access(IN_FORCE, os.R_OK) else session.control.status()["node"])
+    answer = _ask(session, "monitor-test", monitor, node=asked) if asked else _tested(file or IN_FORCE, monitor)
     answer["ok"] = answer["state"] == "good"
     owner = "" if answer["ok"] or node or not answer["group"] else _other_owner(session, answer["group"])
     _say(session, answer, [

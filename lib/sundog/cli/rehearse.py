@@ -1,5 +1,6 @@
 """`sundog rehearse`: this cluster's configuration under thousands of simulated faults."""
-from typing import Any, List, Mapping, Optional, Sequence
+import os
+from typing import Any, Dict, List, Mapping, Optional, Sequence
 
 import click
 
@@ -14,18 +15,22 @@ from sundog.incident import read
 from sundog.incident.experience import experience
 
 _MOST_PAIRS = 10
+_SEED, _WITHIN_S = 1, 300
+#: The coordinator's own limit, and some.
+_ANSWER_S = 180.0
 
 
 @click.command(epilog=EXITS)
-@click.argument("file", type=click.Path(), default=IN_FORCE)
+@click.argument("file", type=click.Path(), required=False)
 @click.option("--faults", type=click.IntRange(1), default=2000, show_default=True, help="How many faults to try.")
-@click.option("--for", "within_s", default="5m", metavar="DURATION", callback=seconds, show_default=True,
-              help="Stop after this time, and report what was found.")
-@click.option("--seed", type=int, default=1, show_default=True, help="The same seed draws the same faults.")
+@click.option("--for", "within_s", default=f"{_WITHIN_S // 60}m", metavar="DURATION", callback=seconds,
+              show_default=True, help="Stop after this time, and report what was found.")
+@click.option("--seed", type=int, default=_SEED, show_default=True, help="The same seed draws the same faults.")
 @click.option("--directory", metavar="PATH", help=f"The folder with the chronicle.  [default: {read.DIRECTORY}]")
 @json_option
 @pass_session
-def command(session: Session, file: str, faults: int, within_s: float, seed: int, directory: Optional[str]) -> int:
+def command(session: Session, file: Optional[str], faults: int, within_s: float, seed: int,
+            directory: Optional[str]) -> int:
     """Run the configuration, or FILE, through thousands of simulated faults.
 
     The cluster is not touched. Sundog's own decision code runs on simulated hosts, with the times that starts, stops
@@ -34,11 +39,26 @@ def command(session: Session, file: str, faults: int, within_s: float, seed: int
     EXPECTED is a group's mean time away after one fault that hits it. WORST includes pairs of faults. The exit status
     is 1 if one fault leaves a group down, or if a group never runs or gets two owners.
 
+    Without FILE, for a user who cannot read the configuration, the coordinator rehearses for 50 s at most.
+
     \b
     Examples:
       sundog rehearse
       sundog rehearse new/cluster.yaml --faults 200
     """
+    if file is not None or os.access(IN_FORCE, os.R_OK):
+        found = of_file(session, IN_FORCE if file is None else file, faults, within_s, seed, directory)
+    elif (within_s, seed, directory) != (_WITHIN_S, _SEED, None):
+        raise click.UsageError(f"--for, --seed and --directory need a FILE here: you cannot read {IN_FORCE}")
+    else:
+        found = session.ask(_ANSWER_S, op="rehearse", faults=faults)["rehearsal"]
+    ok = not found["single_points"] and not found["two_owners"] and all(one["runs"] for one in found["groups"])
+    session.say(described(found), {"ok": ok, **found})
+    return 0 if ok else FAILED
+
+
+def of_file(session: Session, file: str, faults: int, within_s: float, seed: int,
+            directory: Optional[str]) -> Dict[str, Any]:
     from sundog.rehearsal.report import rehearse
     cluster, _ = changes.from_file(session, file)
     try:
@@ -49,11 +69,8 @@ def command(session: Session, file: str, faults: int, within_s: float, seed: int
         click.echo(f"sundog: warning: all times are assumed: {error.what}", err=True)
         entries = []
     with Progress() as progress:
-        found = rehearse(cluster, experience(entries, cluster.groups), faults, within_s, seed,
-                         lambda done: progress.step(f"{done // 100 * 100} of {faults} faults tried"))
-    ok = not found["single_points"] and not found["two_owners"] and all(one["runs"] for one in found["groups"])
-    session.say(described(found), {"ok": ok, **found})
-    return 0 if ok else FAILED
+        return rehearse(cluster, experience(entries, cluster.groups), faults, within_s, seed,
+                        lambda done: progress.step(f"{done // 100 * 100} of {faults} faults tried"))
 
 
 def described(found: Mapping[str, Any]) -> str:
