@@ -7,7 +7,7 @@ from sundog.core.group import moves
 from sundog.core.group.load import Load
 from sundog.core.group.objections import Nodes
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
-from sundog.core.place import balance, forecast, outage
+from sundog.core.place import balance, forecast, outage, stranded
 
 Plain = Dict[str, Any]
 _LOST = {outage.FAILED: "it has failed", outage.DOWN: "it is not in the cluster now",
@@ -21,11 +21,20 @@ def simulated(cluster: Cluster, nodes: Nodes, ledger: Ledger, present: outage.Pr
     lost = {node: _LOST[state] for node, state in found.states.items() if state != outage.UP}
     freed = {name: moves.free(entry, f"{entry.owner} is lost") for name, entry in ledger.groups.items()
              if _host(entry) in lost}
-    after, reasons = forecast.played(cluster, replace(nodes, down={**nodes.down, **lost}), ledger.with_groups(freed))
+    cut = stranded.addresses(cluster, kinds)
+    nodes = replace(nodes, down={**nodes.down, **lost}, unfit=stranded.unfit(nodes, cut))
+    leaving = stranded.leaving(cluster, nodes, ledger.with_groups(freed), cut)
+    after, reasons = forecast.played(cluster, nodes, ledger.with_groups({**freed, **leaving}))
+    reasons.update((name, f"{entry.why}; {reasons.get(name, '')}") for name, entry in leaving.items())
     holds = found.votes >= found.needed
     groups = {name: _fate(ledger.groups.get(name, NEW), entry,
                           reasons.get(name, "") if holds else _LOST[outage.NO_QUORUM])
               for name, entry in after.groups.items()}
+    for name, fate in groups.items():
+        address = cut.get(fate["to"], {}).get(name)
+        if address is not None:
+            fate.update(outcome="homeless", to=None,
+                        why=f"{address.why}; it stays on {fate['to']}, where no client reaches it")
     return {"failed": [{"name": name, "kind": kind} for name, kind in kinds.items()],
             "quorum": {"holds": holds, "votes": found.votes, "needed": found.needed, "of": found.of},
             "nodes": {name: {"state": found.states[name], **load} for name, load in loads(cluster, after).items()},
@@ -53,7 +62,6 @@ def _assumed(cluster: Cluster, kinds: Dict[str, str], freed: Iterable[GroupEntry
     if fenced and cluster.recovery.fencing == "required":
         notes.append(f"groups leave {', '.join(fenced)} only after a fence device has confirmed it")
     if any(name.rpartition(":")[2] in cluster.links for name in kinds):
-        notes.append("a failed link counts for heartbeats only, not for the addresses of groups")
         remote = [name for name, holder in cluster.holders.items() if not isinstance(holder, DiskHolder)]
         notes += [f"{name} is taken to be reachable; fail it too if it is behind that link"
                   for name in remote if name not in kinds]
