@@ -7,6 +7,7 @@ from typing import Iterator
 
 import pytest
 
+from lab.manual import commands
 from lab.watching import ORDERS, Watched, groups, lay_out
 from sunlab.lab import Lab
 
@@ -163,6 +164,16 @@ def test_a_zone_that_somebody_shuts_down_boots_again_and_moves_when_that_does_no
     site.serves("shop", other, 30)
 
 
+def test_a_zone_boots_again_with_its_changed_file(site: Watched) -> None:
+    here, _ = site.places("shop")
+    export, vi, apply = commands("Change a zone's file")
+    file = vi.split()[1].replace("zones/", "")
+    edit = f"sed -i '$a add attr; set name=owner; set type=string; set value=ann; end' {file}"
+    site.lab.exec(here, ["/bin/sh", "-ec", f"cd /var/tmp; {export}; {edit}; {apply} --yes"], timeout=120)
+    site.serves("shop", here, 60)
+    assert "value: ann" in site.sh(here, "zonecfg -z web1 info attr")
+
+
 def test_a_host_that_alone_lost_the_disk_of_a_pool_is_reset_and_the_other_takes_over(site: Watched) -> None:
     here, other = site.places("files")
     site.until("an order is kept", lambda: site.asked("files", 4711))
@@ -178,6 +189,9 @@ def test_a_host_that_alone_lost_the_disk_of_a_pool_is_reset_and_the_other_takes_
 
 def test_a_group_leaves_a_host_whose_public_cable_is_pulled(site: Watched) -> None:
     here, other = site.places("db")
+    site.fit("db", other)
+    site.until("the move is foretold", lambda: other == site.control(other).ask(
+        op="simulate", fail=f"{here}:public")["simulate"]["groups"]["db"]["to"])
     site.lab.unplug(here, "net0")
     site.serves("db", other, 30)
     assert "net0 has no link" in site.entry("db", other)["why"]

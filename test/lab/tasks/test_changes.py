@@ -1,22 +1,16 @@
 """The commands of docs/tasks.md for changes and foresight, typed on lab hosts with the installed package."""
 import json
-from pathlib import Path
 
 import pytest
 
+from lab.manual import commands
 from lab.site import Site, layout
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 
 NODES = ("n1", "n2")
-TASKS = Path(__file__).parents[3] / "docs/tasks.md"
 SERVER = "svcs -H -o ctid svc:/system/sundog/resource/exec:web.server"
-
-
-def commands(heading):
-    lines = TASKS.read_text().partition(f"## {heading}\n")[2].split("```")[1].strip().splitlines()
-    return [line.partition(" #")[0].strip() for line in lines]
 
 
 def test_a_day_of_changes(tmp_path):

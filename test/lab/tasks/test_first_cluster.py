@@ -10,9 +10,11 @@ from typing import Iterator, List, NamedTuple
 
 import pytest
 
+from lab.manual import commands
+from lab.site import Site
 from sunlab.lab import Lab
 
-pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(300)]
 
 PAGE = Path(__file__).parents[3] / "docs/first-cluster.md"
 HOSTS = ("n1", "n2", "n3", "n4")
@@ -117,3 +119,28 @@ def test_what_the_page_has_typed_makes_a_cluster_and_prints_what_it_says(lab: La
         for terminal in [waiting.pop(host) for host in list(waiting)]:
             assert masked(terminal.run().text) == masked(terminal.step.shown)
     assert not waiting
+    leaves_and_comes_back(Site(lab, HOSTS, "web"))
+
+
+def leaves_and_comes_back(site: Site) -> None:
+    """The fourth host, by the commands of docs/tasks.md."""
+    def typed(host: str, command: str, answers: str = "", code: str = "") -> Terminal:
+        terminal = Terminal(site.lab, Step(host, command, answers), code).run()
+        assert not terminal.process.poll(), terminal.text
+        return terminal
+
+    remove, disable = commands("Take a host out")
+    assert disable in " ".join(masked(typed("n1", remove).text))
+    typed("n4", disable)
+    site.until("its services have ended", lambda: set(site.sh(
+        "n4", f"svcs -H -o state {disable.removeprefix('svcadm disable ')}").split()) == {"disabled"}, 90)
+    site.sh("n4", "rm -r /etc/sundog/* /var/sundog/*")
+
+    invite, join, enable = commands("Add a host")
+    inviting = typed("n1", invite)
+    assert join in inviting.text
+    typed("n4", join, "Code: \nCluster shop has n1, n2, n3. Join it as n4, at 10.0.0.4, 192.168.7.4? [y/N]: y",
+          CODE.findall(inviting.text.replace("\r", ""))[0])
+    assert "n4 has joined" in inviting.run().text
+    typed("n4", enable)
+    site.until("it is in the cluster", lambda: site.status("n4").get("lease_s") and site.owner("n4"), 90)

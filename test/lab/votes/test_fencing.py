@@ -6,6 +6,7 @@ from typing import Any, Dict, Iterator, List
 import pytest
 import yaml
 
+from lab.manual import commands
 from lab.site import COORDINATOR, FAILFAST, Site, layout
 from sunlab.lab import Lab
 
@@ -121,19 +122,23 @@ def test_a_node_without_networks_is_off_before_its_groups_start(make: Any) -> No
 
 def test_without_its_plug_a_node_holds_its_groups_until_an_operator_confirms(make: Any) -> None:
     site = make({node: [ipmi(node), MANUAL] for node in NODES}, second=True)
-    assert "is heard" in site.sh("n2", "sundog fence confirm n1 --yes 2>&1; true")
+    confirm, remove = (line.replace("n2", "n1") for line in commands("Replace a host"))
+    assert "is heard" in site.sh("n2", f"{confirm} --yes 2>&1; true")
     site.lab.kill("n1", plug=True)
     waits = "waits for fencing of n1: ipmi"
     site.until("it is said why", lambda: waits in group(site, "tcp").get("why", ""), PATIENCE_S)
-    assert "sundog fence confirm n1" in site.sh("n2", "sundog explain tcp")
+    assert confirm in site.sh("n2", "sundog explain tcp")
     assert group(site, "tcp")["owner"] == "n1"
     # The others go on meanwhile.
     site.sh("n3", "sundog group move other")
-    site.sh("n2", "sundog fence confirm n1 --yes")
+    site.sh("n2", f"{confirm} --yes")
     site.until("the group is online elsewhere", lambda: site.owner("n2") in ("n2", "n3"), PATIENCE_S)
     assert "an operator confirmed it" in group(site, "tcp")["why"]
     site.sh("n2", "sundog fence test n1; test $? = 1")
     assert " not answer " in site.status("n2")["fence"]["n1"][0]["error"]
+    assert "nodes taken out: n1" in site.lab.exec("n2", remove.split(), timeout=PATIENCE_S).stdout
+    site.until("its devices and its place in groups are gone",
+               lambda: '"n1"' not in site.sh("n2", "cat /etc/sundog/cluster.yaml"), PATIENCE_S)
 
 
 def test_a_controller_that_hangs_delays_nobody_else(make: Any) -> None:

@@ -5,6 +5,7 @@ from typing import Any, Dict, Iterator
 
 import pytest
 
+from lab.manual import commands
 from lab.site import COORDINATOR, Site, layout
 from sunlab.lab import Lab
 
@@ -66,8 +67,9 @@ def test_a_disk_is_added_replaced_and_removed_while_the_group_runs_and_breaks_th
     assert "the vote holders are disk1, n1, n2" in said
     pair.until("the disk answers", lambda: holder(pair, "n1", "disk1").get("state") == "answers")
     assert "disk1" in pair.sh("n1", "cat /etc/sundog/cluster.yaml")
-    assert "the vote holders are disk1, disk2, n1, n2" in change(pair, "n2", "add disk2 --disk /dev/rdsk/c0t6d0s6")
-    assert "the vote holders are disk2, n1, n2" in change(pair, "n1", "remove disk1")
+    add, remove = (line.removeprefix("sundog quorum ") for line in commands("Replace a disk that votes"))
+    assert "the vote holders are disk1, disk2, n1, n2" in change(pair, "n2", add)
+    assert "the vote holders are disk2, n1, n2" in change(pair, "n1", remove)
     pair.until("the new disk answers", lambda: holder(pair, "n1", "disk2").get("state") == "answers")
     assert pid_of_server(pair, "n1") == server
     pair.lab.kill("n1")

@@ -5,6 +5,7 @@ from typing import Iterator
 
 import pytest
 
+from lab.manual import commands
 from lab.site import Site
 from lab.witness_site import NODES, WitnessProcess, third_site
 from sunlab.lab import Lab
@@ -49,12 +50,12 @@ def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_witness_whose_k
     assert [line.split()[:2] for line in site.sh("n2", "sundog quorum status").splitlines()[1:4]] == [
         ["n1", "node"], ["n2", "node"], ["w1", "witness"]]
     server = site.sh("n1", "pgrep -x sleep")
-    new = site.sh("n1", "openssl rand -base64 32").strip()
-    for node in NODES:
-        site.sh(node, f"umask 077; echo {new} > /root/new-key")
+    make, change = commands("Change the cluster's key")
+    new = site.sh("n1", f"{make}; cat /root/new-key").strip()
+    site.sh("n2", f"umask 077; echo {new} > /root/new-key")
     for said in ("accepts the new key beside", "speaks with the new key", "has the new key alone"):
         if "alone" in said:
-            refused = site.sh("n1", "sundog key change /root/new-key 2>&1 || :")
+            refused = site.sh("n1", f"{change} 2>&1 || :")
             assert "witness w1 has not the new key: " in refused
             witness.stop()
             witness.wipe()
@@ -62,7 +63,7 @@ def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_witness_whose_k
             witness.start()
             site.until("it votes", lambda: site.sh("n1", "sundog quorum status | grep w1").endswith("answers\n"))
         for node in NODES:
-            assert f"{node} {said}" in site.sh(node, "sundog key change /root/new-key")
+            assert f"{node} {said}" in site.sh(node, change)
     assert site.owner("n2") == "n1" and site.sh("n1", "pgrep -x sleep") == server
     site.take_over("n1", by="n2")
     site.take_over("n2", by="n1")
