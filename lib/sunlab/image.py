@@ -36,6 +36,7 @@ COMMANDS["usr/sbin/zonename"] = "zonename"
 COMMANDS.update({f"usr/sbin/{name}": name for name in ("mount", "umount", "mountall", "fsck", "newfs", "fstyp",
                                                            "df", "share", "unshare")})
 COMMANDS.update({"usr/bin/df": "df", "usr/bin/kstat": "kstat", "usr/bin/pgrep": "pgrep", "usr/sbin/swap": "swap"})
+COMMANDS.update({"usr/sbin/stmfadm": "stmfadm", "usr/sbin/itadm": "itadm", "usr/lib/sunlab/zfs-fuse/zvol": "zvol"})
 COMMANDS.update({f"usr/sbin/{name}": "useradd" for name in ("useradd", "usermod", "roleadd", "rolemod")})
 
 #: Commands that only nodes of one platform have.

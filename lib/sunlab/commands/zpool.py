@@ -11,6 +11,7 @@ from sunlab.storage import devices, mounts, multihost, shares, words
 
 REAL = "/usr/lib/sunlab/zfs-fuse/zpool"
 UMOUNT = "/bin/umount"
+OPEN_VOLUMES = "/run/stmf/open"
 
 
 class Done:
@@ -171,6 +172,11 @@ def leave(argv: list[str]) -> int:
     if busy and "-f" not in argv:
         sys.stderr.write(f"cannot unmount '{busy[1]}': Device busy\ncannot {argv[0]} '{busy[0]}': pool is busy\n")
         return 1
+    if os.path.exists(OPEN_VOLUMES):
+        from sunlab.storage import comstar  # here: few hosts serve a volume
+        for pool in filter(comstar.open_in, pools):
+            sys.stderr.write(f"cannot {argv[0]} '{pool}': pool is busy\n")
+            return 1
     kept = {pool: disks_of(pool) for pool in pools if os.path.exists(f"{multihost.RUN}/{pool}")}
     done = run(*argv)
     for pool, where in kept.items():

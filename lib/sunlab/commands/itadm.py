@@ -1,0 +1,73 @@
+"""itadm(8): iSCSI targets, in the sentences of itadm.c of illumos. Its exit status is the error's number."""
+from __future__ import annotations
+
+import errno
+import re
+import sys
+
+from sunlab.storage.comstar import Comstar, Refused, options
+
+SERVICE = "svc:/network/iscsi/target:default"
+OFFLINE = ("The iSCSI target service must be online before running this command.\n"
+           f"Use 'svcadm enable -r {SERVICE}'\nto enable the service and its prerequisite services and/or\n"
+           f"'svcs -x {SERVICE}' to determine why it is not online.\n")
+#: RFC 7143, 4.2.7.
+NAME = r"iqn\.\d{4}-\d\d\.[a-z0-9.:-]+|eui\.[0-9A-Fa-f]{16}"
+
+
+def create(host: Comstar, given: dict[str, str], operand: str) -> None:
+    """A new target is online at once, and in no group."""
+    name = given.get("n", operand)
+    if not name:
+        raise Refused("sunlab: a target without a name: not modelled in this lab")
+    if not name.startswith(("iqn.", "eui.")):
+        raise Refused(f"Invalid name {name}", errno.EINVAL)
+    if not re.fullmatch(NAME, name):
+        raise Refused(f"Invalid iSCSI name {name}", errno.EFAULT)
+    if name in host.kept.targets:
+        raise Refused(f"iSCSI target {name} already configured", errno.EEXIST)
+    host.kept.targets.append(name)
+    host.kernel.targets[name] = host.kernel.stmf
+    print(f"Target {name} successfully created")
+
+
+def delete(host: Comstar, given: dict[str, str], name: str) -> None:
+    """It stays a member of its target group."""
+    if name not in host.kept.targets:
+        raise Refused(f"Target {name} not found")
+    if host.kernel.targets[name] and "f" not in given:
+        raise Refused(f"The target is online or busy. Use the -f (force) option, or 'stmfadm offline-target {name}'",
+                      errno.EBUSY)
+    host.kept.targets.remove(name)
+    del host.kernel.targets[name]
+
+
+def list_(host: Comstar, given: dict[str, str], name: str) -> None:
+    if name and name not in host.kept.targets:
+        raise Refused(f"Target {name} not found!\n")
+    rows = [(one, "online" if on else "offline", "0") for one, on in host.kernel.targets.items() if name in ("", one)]
+    for target, state, sessions in [("TARGET NAME", "STATE", "SESSIONS"), *rows] if rows else ():
+        print(f"{target:<61}" + "\t" * (len(target) > 60) + f"{state:<9}{sessions:<9}")
+
+
+#: Subcommand -> what does it, its flags, its options with a value.
+SUBCOMMANDS = {"create-target": (create, "", "n"), "delete-target": (delete, "f", ""), "list-target": (list_, "", "")}
+
+
+def main(argv: list[str]) -> int:
+    name = "".join(argv[:1])
+    if name not in SUBCOMMANDS:
+        sys.stderr.write(f"itadm: sunlab: {name or 'the usage text'}: not modelled in this lab\n")
+        return 1
+    act, flags, valued = SUBCOMMANDS[name]
+    try:
+        given, operands = options(argv[1:], flags, valued)
+        with Comstar() as host:
+            if not host.kernel.iscsi:
+                sys.stderr.write(OFFLINE)
+                return 1
+            act(host, given, "".join(operands[:1]))
+    except Refused as refused:
+        sys.stderr.write(f"{refused}\nitadm {name} failed with error {refused.status}\n")
+        return refused.status
+    return 0

@@ -1,0 +1,246 @@
+"""stmfadm(8): logical units, groups, views and the state of targets, in the sentences of stmfadm.c of illumos."""
+from __future__ import annotations
+
+import sys
+
+from sunlab.storage.comstar import ALL, Comstar, Refused, options
+
+TITLES = {"hg": "Host", "tg": "Target"}
+HEX = set("0123456789ABCDEF")
+MOST_LUNS = 16384
+
+
+class Call:
+    """A command line. `kind`: lu, target, hg or tg, from the subcommand's name."""
+
+    def __init__(self, verb: str, kind: str, given: dict[str, str], operand: str) -> None:
+        self.verb, self.kind, self.given, self.operand = verb, kind, given, operand
+
+
+def show(rows: dict[str, object], width: int = 18) -> None:
+    sys.stdout.write("".join(f"    {name:<{width}}: {value}\n" for name, value in rows.items()))
+
+
+def guid_of(text: str) -> str:
+    if len(text) != 32 or not set(text.upper()) <= HEX:
+        raise Refused(f"{text}: must be 32 hexadecimal digits long")
+    return text.upper()
+
+
+def device_id(text: str) -> str:
+    """As COMSTAR spells it."""
+    form, rest = text[:4], text[4:]
+    if form == "iqn." and len(text) <= 223 and all(one.isalnum() or one in "-.:" for one in rest):
+        return text.lower()
+    if form in ("eui.", "wwn.") and len(rest) == 16 and set(rest.upper()) <= HEX:
+        return form + rest.upper()
+    raise Refused(f"{text}: unrecognized device id")
+
+
+def chosen(names: list[str], operand: str) -> list[str]:
+    """All, or the one that a listing asks for."""
+    if operand and operand not in names:
+        raise Refused(f"{operand}: not found")
+    return [operand] if operand else names
+
+
+# --- logical units
+
+
+def add_unit(host: Comstar, call: Call) -> None:
+    guid = host.register(call.operand, create=call.verb == "create")
+    host.kept.files[guid] = call.operand
+    print(f"Logical unit {'created' if call.verb == 'create' else 'imported'}: {guid}")
+
+
+def delete_unit(host: Comstar, call: Call) -> None:
+    guid = guid_of(call.operand)
+    registered = host.kernel.units.pop(guid, None)
+    if registered:
+        host.kept.files.pop(guid, None)
+        host.kernel.offline = [one for one in host.kernel.offline if one != guid]
+    if "k" not in call.given and not host.kept.views.pop(guid, None) and not registered:
+        raise Refused(f"{guid.lower()}: not found")
+
+
+def list_units(host: Comstar, call: Call) -> None:
+    """Also those of which only views are left."""
+    for guid in chosen(list({**host.kernel.units, **host.kept.views}), call.operand.upper()):
+        print(f"LU Name: {guid}")
+        if "v" not in call.given:
+            continue
+        views = len(host.kept.views.get(guid, ()))
+        if guid not in host.kernel.units:
+            show({"Operational Status": "unregistered", "Provider Name": "unregistered", "Alias": "-",
+                  "View Entry Count": views})
+            continue
+        device, size = host.kernel.units[guid]
+        show({"Operational Status": "Online" if host.kernel.stmf and guid not in host.kernel.offline else "Offline",
+              "Provider Name": "sbd", "Alias": device, "View Entry Count": views, "Data File": device,
+              "Meta File": "not set", "Size": size, "Block Size": 512, "Management URL": "not set",
+              "Vendor ID": "SUN     ", "Product ID": "COMSTAR         ", "Serial Num": "not set",
+              "Write Protect": "Disabled", "Writeback Cache": "Enabled", "Access State": "Active"})
+
+
+def switch(host: Comstar, call: Call) -> None:
+    """online- and offline-, of a unit or a target."""
+    kernel, on = host.kernel, call.verb == "online"
+    if on and not kernel.stmf:
+        raise Refused("STMF service is offline")
+    name = guid_of(call.operand) if call.kind == "lu" else device_id(call.operand)
+    if name in kernel.targets:
+        kernel.targets[name] = on
+    elif name in kernel.units:
+        kernel.offline = [one for one in kernel.offline if one != name] + ([] if on else [name])
+    else:
+        raise Refused(f"{call.operand}: not found")
+
+
+def list_targets(host: Comstar, call: Call) -> None:
+    for name in chosen(list(host.kernel.targets), call.operand):
+        print(f"Target: {name}")
+        if "v" in call.given:
+            show({"Operational Status": "Online" if host.kernel.targets[name] else "Offline",
+                  "Provider Name": "iscsit", "Alias": "-", "Protocol": "iSCSI", "Sessions": 0})
+
+
+# --- groups
+
+
+def create_group(host: Comstar, call: Call) -> None:
+    if call.operand in host.kept.groups[call.kind]:
+        raise Refused(f"{call.operand}: already exists")
+    host.kept.groups[call.kind][call.operand] = []
+
+
+def delete_group(host: Comstar, call: Call) -> None:
+    members(host, call.kind, call.operand)
+    if any(view[call.kind == "tg"] == call.operand for views in host.kept.views.values() for view in views.values()):
+        raise Refused(f"{call.operand}: group is in use by existing view entry")
+    del host.kept.groups[call.kind][call.operand]
+
+
+def members(host: Comstar, kind: str, group: str) -> list[str]:
+    if group not in host.kept.groups[kind]:
+        raise Refused(f"{group}: not found")
+    return host.kept.groups[kind][group]
+
+
+def change_member(host: Comstar, call: Call) -> None:
+    """A name is in one group at most; a second one is refused in the same words as the same one."""
+    name, adds = device_id(call.operand), call.verb == "add"
+    group = members(host, call.kind, call.given["g"])
+    if adds and any(name in other for other in host.kept.groups[call.kind].values()):
+        raise Refused(f"{call.operand}: already exists")
+    if not adds and name not in group:
+        raise Refused(f"{call.operand}: not found")
+    if call.kind == "tg" and host.kernel.targets.get(name):
+        raise Refused("STMF target must be offline")
+    (group.append if adds else group.remove)(name)
+
+
+def list_groups(host: Comstar, call: Call) -> None:
+    for group in chosen(list(host.kept.groups[call.kind]), call.operand):
+        print(f"{TITLES[call.kind]} Group: {group}")
+        for name in members(host, call.kind, group) if "v" in call.given else ():
+            print(f"\tMember: {name}")
+
+
+# --- views
+
+
+def add_view(host: Comstar, call: Call) -> None:
+    """The unit need not be registered. Two views meet where both their groups do (lun_map.c, stmf_add_view_entry)."""
+    guid = guid_of(call.operand)
+    hosts, targets = call.given.get("h", ALL), call.given.get("t", ALL)
+    for kind, group in (("hg", hosts), ("tg", targets)):
+        if group != ALL and group not in host.kept.groups[kind]:
+            raise Refused(f"invalid {TITLES[kind].lower()} group")
+    met = {(unit, lun) for unit, views in host.kept.views.items() for hg, tg, lun in views.values()
+           if (hg == hosts or ALL in (hg, hosts)) and (tg == targets or ALL in (tg, targets))}
+    taken = {lun for _, lun in met}
+    wanted = call.given.get("n", str(first_free(taken)))
+    number = int(wanted) if wanted.isdigit() else 0
+    if number >= MOST_LUNS:
+        raise Refused(f"{number}: Logical unit number must be less than {MOST_LUNS}")
+    if any(unit == guid for unit, _ in met):
+        raise Refused("view entry exists")
+    if number in taken:
+        raise Refused("LUN already in use")
+    views = host.kept.views.setdefault(guid, {})
+    views[first_free(set(views))] = (hosts, targets, number)
+
+
+def first_free(taken: set[int]) -> int:
+    return min(set(range(len(taken) + 1)) - taken)
+
+
+def views_of(host: Comstar, call: Call) -> dict[int, tuple[str, str, int]]:
+    """Those of the unit that -l names, or the one entry of them that is asked for."""
+    guid = guid_of(call.given["l"])
+    if guid not in host.kept.views:
+        raise Refused(f"{guid.lower()}: no views found")
+    views = {entry: view for entry, view in host.kept.views[guid].items() if call.operand in ("", str(entry))}
+    if not views:
+        raise Refused(f"{guid.lower()}, {call.operand}: not found")
+    return views
+
+
+def list_views(host: Comstar, call: Call) -> None:
+    for entry, (hosts, targets, number) in sorted(views_of(host, call).items()):
+        print(f"View Entry: {entry}")
+        show({"Host group": hosts, "Target group": targets, "LUN": number}, 13)
+
+
+def remove_views(host: Comstar, call: Call) -> None:
+    if "a" not in call.given and not call.operand:
+        raise Refused("no view entries specified")
+    guid = guid_of(call.given["l"])
+    for entry in views_of(host, call):
+        del host.kept.views[guid][entry]
+    if not host.kept.views[guid]:
+        del host.kept.views[guid]
+
+
+#: Subcommand -> what does it, its flags, its options with a value; must it have an operand?
+SUBCOMMANDS = {
+    "create-lu": (add_unit, "", "", True), "import-lu": (add_unit, "", "", True),
+    "delete-lu": (delete_unit, "k", "", True), "list-lu": (list_units, "v", "", False),
+    "list-target": (list_targets, "v", "", False), "add-view": (add_view, "", "nth", True),
+    "list-view": (list_views, "", "l", False), "remove-view": (remove_views, "a", "l", False),
+    **{f"{verb}-{kind}": (switch, "", "", True) for verb in ("online", "offline") for kind in ("lu", "target")},
+    **{f"{verb}-{kind}-member": (change_member, "", "g", True) for verb in ("add", "remove") for kind in TITLES},
+    **{f"create-{kind}": (create_group, "", "", True) for kind in TITLES},
+    **{f"delete-{kind}": (delete_group, "", "", True) for kind in TITLES},
+    **{f"list-{kind}": (list_groups, "v", "", False) for kind in TITLES},
+}
+
+
+def carry_out(name: str, argv: list[str]) -> None:
+    """Raises Refused."""
+    if name == "sunlab-method":
+        with Comstar() as host:
+            host.switch(argv[0], argv[1] == "start")
+        return
+    if name not in SUBCOMMANDS:
+        raise Refused(f"sunlab: {name or 'the usage text'}: not modelled in this lab")
+    act, flags, valued, needs_operand = SUBCOMMANDS[name]
+    given, operands = options(argv, flags, valued)
+    if len(operands) > 1:
+        raise Refused("sunlab: several operands: not modelled in this lab")
+    if valued in ("g", "l") and valued not in given:
+        raise Refused(f"{name}: -{valued} is required")
+    if needs_operand and not operands:
+        raise Refused(f"{name} requires an operand")
+    verb, kind = name.split("-")[:2]
+    with Comstar() as host:
+        act(host, Call(verb, kind, given, "".join(operands)))
+
+
+def main(argv: list[str]) -> int:
+    try:
+        carry_out("".join(argv[:1]), argv[1:])
+    except Refused as refused:
+        sys.stderr.write(f"stmfadm: {refused}\n")
+        return refused.status
+    return 0

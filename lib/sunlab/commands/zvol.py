@@ -1,0 +1,36 @@
+"""zfs(8) for volumes (storage/volumes.py): create -V, the property sync, and whether one may be destroyed."""
+from __future__ import annotations
+
+import os
+import sys
+
+from sunlab.storage import comstar, volumes
+
+SYNC = ("standard", "always", "disabled")
+
+
+def answer(argv: list[str]) -> tuple[int, str]:
+    """Status and words."""
+    verb, name = argv[0], argv[-1]
+    if verb == "busy":
+        held = comstar.open_in(name)
+        return (1, f"cannot destroy '{held[0]}': dataset is busy\n") if held else (0, "")
+    if verb == "create" and argv[1:-2] == ["-V"]:
+        return volumes.create(name, argv[2])
+    found = {} if verb == "create" else volumes.properties(name)
+    if verb != "create" and not found:
+        os.execv(volumes.ZFS, [volumes.ZFS, *argv])
+    if verb == "get" and "".join(argv[1:-1]) in ("-H-ovaluesync", "-Hovaluesync"):
+        return 0, found.get(volumes.SYNC, SYNC[0]) + "\n"
+    if verb == "set" and len(argv) == 3:
+        value = argv[1].partition("=")[2]
+        if value not in SYNC:
+            return 1, f"cannot set property for '{name}': 'sync' must be one of '{' | '.join(SYNC)}'\n"
+        return volumes.keep(name, volumes.SYNC, value)
+    return 1, f"zfs: sunlab: {' '.join(argv)}: not modelled in this lab\n"
+
+
+def main(argv: list[str]) -> int:
+    status, said = answer(argv)
+    (sys.stderr if status else sys.stdout).write(said)
+    return status
