@@ -1,0 +1,101 @@
+"""COMSTAR: logical units on volumes, views, iSCSI targets (stmfadm(8), itadm(8)). Only on lab hosts."""
+from typing import Iterator
+
+import pytest
+
+from conformance.rows import row
+from conformance.target import LabTarget, Target
+
+POOL = "confunits"
+VOLUME = f"{POOL}/volume"
+DEVICE = f"/dev/zvol/rdsk/{VOLUME}"
+IQN = "iqn.2026-01.com.example:conf"
+IMPORT = f"zpool import -f -o cachefile=none {POOL}"
+
+
+def switch(host: Target, verb: str, *services: str) -> None:
+    """Until the next boot. Not by -s, which takes seconds to notice."""
+    state = "online" if verb == "enable" else "disabled"
+    for one in services or ("stmf", "iscsi/target"):
+        host.do(f"svcadm {verb} -t {one}")
+        host.until(f'[ "$(svcs -Ho state {one})" = {state} ]')
+
+
+@pytest.fixture
+def unit(host: Target) -> Iterator[str]:
+    """The GUID of a volume that is a logical unit."""
+    if not isinstance(host, LabTarget):
+        pytest.skip("it switches COMSTAR off, whatever this host serves")
+    host.do(f"zpool create -f -o cachefile=none {POOL} {host.spare_disk} && zfs create -V 8m {VOLUME}")
+    switch(host, "enable")
+    guid = host.do(f"stmfadm create-lu {DEVICE}").split()[-1]
+    yield guid
+    switch(host, "enable")
+    host.run(f"itadm delete-target -f {IQN}; stmfadm delete-lu {guid}; stmfadm delete-tg conf; "
+             f"stmfadm delete-tg conf2; {IMPORT}; zpool destroy -f {POOL}")
+    switch(host, "disable")
+
+
+@row("STMF-LU-01", "stmf_sbd/sbd.c, sbd_import_lu, sbd_open_zfs_meta")
+def test_the_guid_travels_with_the_volume_and_its_views_do_not(host: Target, unit: str) -> None:
+    other = host.second()
+    assert other is not None
+    host.do(f"stmfadm add-view {unit} && stmfadm delete-lu -k {unit} && zpool export {POOL}")
+    assert host.fails(f"stmfadm import-lu {DEVICE}") == "stmfadm: meta file error\n"
+    try:
+        assert other.do(f"{IMPORT} && stmfadm import-lu {DEVICE}") == f"Logical unit imported: {unit}\n"
+        assert other.fails(f"stmfadm import-lu {DEVICE}") == f"stmfadm: filename {DEVICE}: in use\n"
+        assert other.fails(f"stmfadm list-view -l {unit}") == f"stmfadm: {unit.lower()}: no views found\n"
+    finally:
+        other.run(f"stmfadm delete-lu {unit}; zpool export {POOL}")
+
+
+@row("STMF-LU-02", "stmfsvc.c, svcStop; stmf_sbd/sbd.c, sbd_delete_lu")
+def test_a_unit_holds_its_pool_also_when_the_service_is_disabled(host: Target, unit: str) -> None:
+    switch(host, "disable", "stmf")
+    assert "    Operational Status: Offline\n" in host.do("stmfadm list-lu -v")
+    assert host.fails(f"zfs destroy {VOLUME}") == f"cannot destroy '{VOLUME}': dataset is busy\n"
+    assert host.fails(f"zpool export -f {POOL}") == f"cannot export '{POOL}': pool is busy\n"
+    host.do(f"stmfadm delete-lu {unit} && zpool export {POOL}")
+    assert host.fails(f"stmfadm delete-lu {unit}") == f"stmfadm: {unit.lower()}: not found\n"
+
+
+@row("STMF-BOOT-01", "libstmf/common/stmf.c, addGuidToDiskStore; stmf_sbd/sbd.c, sbd_lp_cb")
+def test_a_host_keeps_targets_and_views_and_takes_up_the_units_that_it_finds(host: Target, unit: str) -> None:
+    assert isinstance(host, LabTarget)
+    host.do(f"itadm create-target -n {IQN} && stmfadm add-view -n 3 {unit}")
+    host.lab.kill(host.node)
+    host.lab.boot(host.node)
+    host.lab.wait_booted(host.node, 60)
+    assert "    Operational Status: unregistered\n" in host.do(f"stmfadm list-lu -v {unit}")
+    host.do(IMPORT)
+    switch(host, "enable")
+    assert "    Operational Status: Online\n" in host.do(f"stmfadm list-lu -v {unit}")
+    assert host.do(f"stmfadm list-view -l {unit}").endswith("    LUN          : 3\n")
+    assert host.do("itadm list-target").split()[-3:] == [IQN, "online", "0"]
+
+
+@row("STMF-VIEW-01", "stmf/lun_map.c, stmf_add_view_entry")
+def test_views_that_meet_share_neither_unit_nor_number(host: Target, unit: str) -> None:
+    assert host.fails(f"stmfadm add-view -t conf {unit}") == "stmfadm: invalid target group\n"
+    host.do(f"stmfadm create-tg conf && stmfadm add-view -n 0 -t conf {unit}")
+    assert host.fails(f"stmfadm add-view -n 1 {unit}") == "stmfadm: view entry exists\n"
+    assert host.fails(f"stmfadm add-view -n 0 -t conf {'6' * 32}") == "stmfadm: LUN already in use\n"
+
+
+@row("STMF-GROUP-01", "stmf/lun_map.c, stmf_add_group_member")
+def test_a_target_joins_one_group_and_only_while_it_is_offline(host: Target, unit: str) -> None:
+    host.do(f"itadm create-target -n {IQN} && stmfadm create-tg conf && stmfadm create-tg conf2")
+    assert host.fails(f"stmfadm add-tg-member -g conf {IQN}") == "stmfadm: STMF target must be offline\n"
+    host.do(f"stmfadm offline-target {IQN} && stmfadm add-tg-member -g conf {IQN}")
+    assert host.fails(f"stmfadm add-tg-member -g conf2 {IQN}") == f"stmfadm: {IQN}: already exists\n"
+
+
+@row("ITADM-TARGET-01", "cmd/itadm/itadm.c, main, create_target, delete_target")
+def test_itadm_needs_its_service_and_ends_with_the_errors_number(host: Target, unit: str) -> None:
+    assert host.do(f"itadm create-target -n {IQN}") == f"Target {IQN} successfully created\n"
+    assert host.fails(f"itadm create-target -n {IQN}", 17) == (f"iSCSI target {IQN} already configured\n"
+                                                               "itadm create-target failed with error 17\n")
+    assert "online or busy" in host.fails(f"itadm delete-target {IQN}", 16)
+    switch(host, "disable", "iscsi/target")
+    assert "service must be online" in host.fails(f"itadm delete-target -f {IQN}")
