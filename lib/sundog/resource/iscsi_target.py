@@ -5,7 +5,7 @@ from each host. Who sees what is in each host's own configuration, and so it is 
 """
 import re
 import time
-from typing import Annotated, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
+from typing import Annotated, Dict, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
 
 from sundog.config.fields import Field, Fmri, Word, strangers
 from sundog.errors import ConfigProblem, SundogError
@@ -83,6 +83,13 @@ class Params(NamedTuple):
                     "`always`"] = None
 
 
+class View(NamedTuple):
+    """Who sees a unit, through which targets, under which number; as list-view spells it."""
+    hosts: str
+    targets: str
+    number: str
+
+
 def thing(volume: str) -> str:
     """A volume among what is known of a group."""
     return f"volume {volume}"
@@ -105,8 +112,8 @@ def start(host: Host, p: Params, permit: Permit) -> None:
     for one in SERVICES:
         service.start(host, service.Params(Fmri(one)), permit)
     host = patient(host)
-    if probe(host, p).condition is Condition.ONLINE:
-        return
+    # Online is not enough: as COMSTAR starts it takes up what a crash has left, as that was then.
+    online = probe(host, p).condition is Condition.ONLINE
     wrong = in_other_groups(host, p)
     if wrong:
         raise ConfigProblem(wrong[0].what, wrong[0].remedy)
@@ -119,6 +126,10 @@ def start(host: Host, p: Params, permit: Permit) -> None:
             raise OtherUnit(f"{volume} has the GUID {served.get(volume)}, and the group's initiators know {wanted}",
                             f"if it was replaced on purpose: {accept()}")
     set_sync(host, p)
+    hide_others(host, p, [served[volume] for volume in p.volumes])
+    if online and all(set(views(host, served[volume]).values()) == wanted_views(p, number)
+                      for number, volume in enumerate(p.volumes)):
+        return
     change(host.run, ITADM, "create-target", "-n", p.target, fine=CONFIGURED)
     # A target joins a group only while it is offline, and without a group it would serve what others are to serve.
     if units.targets(host.run).get(p.target) != "Offline":
@@ -161,6 +172,25 @@ def set_sync(host: Host, p: Params) -> None:
             change(host.run, zfs.ZFS, "set", f"sync={wanted}", volume)
 
 
+def views(host: Host, unit: str) -> Dict[str, View]:
+    """By the number of their entry. For a unit without any the command fails."""
+    listed = host.run([STMFADM, "list-view", "-l", unit], timeout_s=units.LOOK_S).out
+    found = re.findall(r"View Entry: *(\d+)\s+Host group *: (.*)\s+Target group *: (.*)\s+LUN *: (.*)", listed, re.I)
+    return {entry: View(*view) for entry, *view in found}
+
+
+def wanted_views(p: Params, number: int) -> Set[View]:
+    return {View(one, p.target, str(number)) for one in (("All",) if p.initiators is None else p.initiators)}
+
+
+def hide_others(host: Host, p: Params, own: Sequence[str]) -> None:
+    """The view of a unit that the target had before a crash outlives the unit, and keeps its number taken."""
+    for unit in re.findall(r"LU Name: (\w+)", change(host.run, STMFADM, "list-lu").out):
+        for entry, view in ({} if unit in own else views(host, unit)).items():
+            if view.targets == p.target:
+                change(host.run, STMFADM, "remove-view", "-l", unit, entry)
+
+
 def show(host: Host, p: Params, unit: str, number: int) -> None:
     """Let those see it who may, and nobody besides: what a crash has left says who might once."""
     if host.run([STMFADM, "list-view", "-l", unit], timeout_s=units.LOOK_S).ok:
@@ -171,7 +201,8 @@ def show(host: Host, p: Params, unit: str, number: int) -> None:
 
 def stop(host: Host, p: Params) -> None:
     """Withdraw the target, then its volumes, so that the pool can be exported. Raises CommandFailed."""
-    if not runs(host):
+    # Also where the service is disabled, as in a shutdown: its units are offline then, and hold their pool.
+    if SERVICES[0] not in smf.states(host.run, SERVICES[0]):
         return
     host = patient(host)
     if p.target in units.targets(host.run):

@@ -232,6 +232,10 @@ def target(state: str) -> Any:
     return (0, f"Target: {IQN}\n    Operational Status: {state}\n    Provider Name     : iscsit\n", "")
 
 
+def viewed(*view: Any) -> Any:
+    return (0, "View Entry: 0\n    Host group   : {}\n    Target group : {}\n    LUN          : {}\n".format(*view), "")
+
+
 def comstar(**more: Any) -> Dict[str, Any]:
     return {"svcs": ONLINE, "stmfadm": NOTHING, "itadm": NOTHING, "svcprop": NOTHING, "ctstat": NOTHING,
             "zfs": (0, "always\n", ""),
@@ -257,14 +261,14 @@ def test_volumes_are_served_by_their_own_guid_to_those_who_may() -> None:
 
 def test_a_target_that_is_served_is_left_alone_and_one_that_is_not_is_withdrawn() -> None:
     script = Script(comstar(list_lu=units("A1 tank/a", "B2 tank/b", "C3 tank/c"), list_target=target("Online")))
+    script.answers["stmfadm list-view"] = [viewed("All", "other", 0), viewed("All", IQN, 0), viewed("All", IQN, 1)]
     here = Host(script)
     iscsi_target.start(here, TARGET, PERMIT)
     assert changes(script) == [] and iscsi_target.probe(here, TARGET).condition is Condition.ONLINE
     assert iscsi_target.known(here, TARGET) == {"volume tank/a": "A1", "volume tank/b": "B2"}
     iscsi_target.stop(here, TARGET)
     assert changes(script) == [f"offline-target {IQN}", f"delete-target -f {IQN}", "delete-lu A1", "delete-lu B2"]
-    script = Script({"svcs": (0, f"disabled - {iscsi_target.SERVICES[0]}\n", "")})
-    iscsi_target.stop(Host(script), TARGET)
+    iscsi_target.stop(host(svcs=NOTHING)[0], TARGET)
 
 
 def test_a_volume_of_another_guid_is_not_served_as_the_one_that_initiators_know() -> None:
