@@ -28,6 +28,7 @@ ANSWER_S, TRIES = 2.0, 2
 PORT = 53
 A, AAAA, NO_SUCH_NAME = 1, 28, 3
 AUTHORITATIVE, TRUNCATED = 0x400, 0x200
+COPY_KEY = "copy it from a host that has it; it does not travel"
 
 
 class NameNotChanged(SundogError):
@@ -66,7 +67,7 @@ class Params(NamedTuple):
 
 
 def start(host: Host, p: Params, permit: Permit) -> None:
-    """Have the name lead here alone, in one change. Raises NameNotChanged, ConfigProblem."""
+    """Have the name lead here alone, in one change. Raises NameNotChanged, NoAnswer, ConfigProblem."""
     address = target(p)
     kind = "AAAA" if ":" in address else "A"
     ttl_s = max(1, int(p.ttl.seconds)) if p.ttl is not None else 30
@@ -82,6 +83,9 @@ def start(host: Host, p: Params, permit: Permit) -> None:
     if not done.ok and state.condition is Condition.ONLINE:
         log(f"sundog: {state.detail} already, and {p.server} takes no change of it: {done.last_line}")
     elif not done.ok:
+        # Without its key nsupdate sends the change unsigned, and its last word is the server's refusal.
+        if p.key_file is not None and not os.access(p.key_file, os.R_OK):
+            raise NameNotChanged(f"the key for {p.name}, {p.key_file}, cannot be read here", COPY_KEY)
         raise NameNotChanged(f"{p.server} has not taken the change of {p.name} to {address}",
                              "let the zone take it: update-policy or allow-update, and the key, in its named.conf",
                              done.last_line or None)
@@ -96,11 +100,15 @@ def program() -> str:
 
 
 def target(p: Params) -> str:
-    """The address that the name is to lead to. Nothing is sent to find it out."""
+    """The address that the name is to lead to. Nothing is sent to find it out. Raises NoAnswer."""
     if p.address is not None:
         return p.address.identity
     with socket.socket(family(p.server), socket.SOCK_DGRAM) as line:
-        line.connect((str(p.server), PORT))
+        try:
+            line.connect((str(p.server), PORT))
+        except OSError as error:
+            raise NoAnswer(f"this host has no way to {p.server}: {error.strerror}",
+                           "netstat -rn; ipadm show-addr") from None
         return str(line.getsockname()[0])
 
 
@@ -114,8 +122,8 @@ def stop(host: Host, p: Params) -> None:
 
 def probe(host: Host, p: Params) -> State:
     """As the server that takes the changes says, not one that remembers."""
-    wanted = target(p)
     try:
+        wanted = target(p)
         found = asked(p.server, p.name, AAAA if ":" in wanted else A)
     except NoAnswer as error:
         return State(Condition.UNKNOWN, error.what)
@@ -182,7 +190,7 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Prob
             mode = os.stat(p.key_file).st_mode
         except OSError as error:
             return [*problems, Problem(f"the key for {p.name}, {p.key_file}, cannot be read here: {error.strerror}",
-                                       "copy it from a host that has it; it does not travel")]
+                                       COPY_KEY)]
         if stat.S_IMODE(mode) & 0o077:
             problems.append(Problem(f"others may read the key for {p.name}, {p.key_file}", f"chmod 600 {p.key_file}"))
     return problems

@@ -143,6 +143,21 @@ def test_a_server_that_is_silent_says_nothing(names: NameServer, monkeypatch: py
         assert hostname.probe(host()[0], SHOP).condition is Condition.UNKNOWN
 
 
+def test_a_host_without_a_way_to_the_server_says_so(monkeypatch: pytest.MonkeyPatch) -> None:
+    def unreachable(*_: Any) -> None:
+        raise OSError(101, "Network is unreachable")
+    monkeypatch.setattr(socket.socket, "connect", unreachable)
+    assert hostname.probe(host()[0], SHOP._replace(address=None)).condition is Condition.UNKNOWN
+    with pytest.raises(hostname.NoAnswer, match="no way to"):
+        hostname.start(host()[0], SHOP._replace(address=None), PERMIT)
+
+
+def test_a_key_that_is_missing_is_not_the_servers_fault(names: NameServer) -> None:
+    here, _ = host(true=(2, "", "update failed: REFUSED\n"))
+    with pytest.raises(hostname.NameNotChanged, match="cannot be read here"):
+        hostname.start(here, SHOP._replace(key_file=AbsPath("/nowhere/dns.key")), PERMIT)
+
+
 def test_a_name_is_changed_in_one_step_and_its_key_is_no_argument(names: NameServer) -> None:
     said: List[Tuple[Any, Any]] = []
     here, script = host(true=NOTHING)
