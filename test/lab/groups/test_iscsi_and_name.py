@@ -1,8 +1,9 @@
 """A group that serves a volume by iSCSI, under a name that a real BIND has: the same disk wherever it runs."""
 import json
 import subprocess
+import time
 from pathlib import Path
-from typing import Iterator
+from typing import Any, Callable, Iterator
 
 import pytest
 import yaml
@@ -31,6 +32,15 @@ zone "example.test" {{ type primary; file "zone"; update-policy {{ grant shop na
 ZONE = f"$TTL 60\n@ SOA ns root 1 60 60 600 60\n@ NS ns\nns A {SERVER}\n"
 
 
+class Unhurried(Site):
+    def until(self, what: str, claim: Callable[[], Any], within_s: float = 30.0) -> Any:
+        """Most of this test is waiting, and each question costs the coordinator time."""
+        def seldom() -> Any:
+            time.sleep(0.5)
+            return claim()
+        return super().until(what, seldom, within_s)
+
+
 def lay_out(folder: Path) -> Path:
     place = layout(folder, "lun", NET, NODES, "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t0d0s0}}}",
                    disks={"c0t0d0s0": {"size": "8M"}, "c0t1d0s0": {"size": "96M"}}, timeout_s=10)
@@ -54,7 +64,7 @@ def site(tmp_path: Path) -> Iterator[Site]:
         try:
             for node in NODES:
                 lab.wait_booted(node, WITHIN_S)
-            made = Site(lab, NODES, "shop")
+            made = Unhurried(lab, NODES, "shop")
             made.until("the name server answers", lambda: resolved(made, "ns.example.test") == SERVER, WITHIN_S)
             yield made
         finally:
