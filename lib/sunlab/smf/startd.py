@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from sunlab.smf.comedown import ComingDown
 
 #: Manifests of packages that only the global zone has; a zone of the lab shares its node's files.
-GLOBAL_ONLY = ("/system/zones.xml",)
+GLOBAL_ONLY = ("/system/zones.xml", "/system/stmf.xml")
 LAST_RITES_S = 0.005        # between a contract becoming empty and its last member's death being reported
 
 

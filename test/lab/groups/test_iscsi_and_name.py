@@ -93,7 +93,7 @@ def is_served(site: Site, node: str, guid: str) -> None:
 
 def move(site: Site, away: str, to: str, guid: str) -> None:
     site.until_fit(to, away, WITHIN_S)
-    sh(site, away, f"sundog group move shop --node {to} --anyway --no-wait")
+    sh(site, away, f"sundog group move shop --node {to} --no-wait")
     is_served(site, to, guid)
     assert sh(site, away, "stmfadm list-lu; stmfadm list-target; zpool list") == "no pools available\n"
 
