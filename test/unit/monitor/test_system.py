@@ -27,8 +27,10 @@ def rpc(*words: int) -> Act:
 
 
 @pytest.mark.parametrize(("act", "condition", "said"), [
-    (rpc(1, 0, 0, 0, 0), GOOD, "nfsd answers"), (rpc(1, 0, 0, 0, 2, 3, 3), BAD, "nfsd does not serve version 4"),
-    (rpc(1, 1, 0, 2, 2), BAD, "nfsd does not serve"), (rpc(0), UNSURE, "it does not speak RPC"),
+    (rpc(1, 0, 0, 0, 0), GOOD, "nfsd answers"), (rpc(1, 0, 0, 0, 1), BAD, "nfsd is not served"),
+    (rpc(1, 0, 0, 0, 5), BAD, "system error"), (rpc(1, 0, 0, 0, 3), UNSURE, "does not understand the call"),
+    (rpc(1, 0, 0, 0, 4), UNSURE, "does not understand the call"),
+    (rpc(1, 1, 0, 3, 3), UNSURE, "another version of RPC"), (rpc(0), UNSURE, "it does not speak RPC"),
     (says(b"SSH-2.0-x\r\n"), UNSURE, "it does not speak RPC: it says 'SSH-2.0-x'"),
     (goes_on_for_ever, UNSURE, "it does not speak RPC")])
 def test_a_server_of_files_answers_the_call_that_does_nothing(act: Act, condition: Condition, said: str) -> None:
@@ -38,6 +40,13 @@ def test_a_server_of_files_answers_the_call_that_does_nothing(act: Act, conditio
 
 
 AGREES = b"\0\0\0\x80\xfeSMB" + bytes(64) + b"\x02\x03" + bytes(58)
+@pytest.mark.parametrize(("lowest", "highest", "said"), [(2, 3, "versions 2 to 3, not 4"), (3, 3, "version 3, not 4")])
+def test_a_server_of_another_nfs_version_has_not_failed(lowest: int, highest: int, said: str) -> None:
+    with server(rpc(1, 0, 0, 0, 2, lowest, highest)) as port:
+        found = look("nfs", port=str(port))
+    assert found.condition is UNSURE and said in found.detail and "'version'" in found.warning, found
+
+
 
 
 @pytest.mark.parametrize(("reply", "condition", "said"), [

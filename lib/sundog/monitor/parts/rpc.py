@@ -6,6 +6,7 @@ from sundog.monitor.parts.talk import MOST_BYTES, Talk
 from sundog.monitor.parts.verdicts import NotServed, NotTold, foreign
 
 _LAST_FRAGMENT, _AUTH_SYS, _RPC_MISMATCH = 0x80000000, 1, 0
+_PROG_UNAVAIL, _PROG_MISMATCH, _SYSTEM_ERR = 1, 2, 5
 
 
 def packed(*words: int) -> bytes:
@@ -50,13 +51,29 @@ def called(talk: Talk, name: str, program: int, version: int, procedure: int, ar
         raise foreign(record, "RPC")
     if reply.word():
         if reply.word() == _RPC_MISMATCH:
-            raise NotServed(f"{name} does not serve version {version}")
+            raise NotTold(f"{name} speaks another version of RPC than 2", "correct the monitor's port", tells=True)
         raise NotTold(f"{name} refuses the monitor's credentials", "allow sec=sys from unprivileged ports", tells=True)
     reply.word()
     reply.opaque()                      # the verifier
-    if reply.word():
-        raise NotServed(f"{name} does not serve version {version}")
+    _check_accepted(reply, name, version)
     return reply
+
+
+def _check_accepted(reply: Reply, name: str, version: int) -> None:
+    """A server that objects to the call itself is alive, and no restart would change its mind."""
+    status = reply.word()
+    if status == _PROG_UNAVAIL:
+        raise NotServed(f"{name} is not served at its port")
+    if status == _SYSTEM_ERR:
+        raise NotServed(f"{name} answers with a system error")
+    if status == _PROG_MISMATCH:
+        lowest, highest = reply.word(), reply.word()
+        served = f"version {lowest}" if lowest == highest else f"versions {lowest} to {highest}"
+        raise NotTold(f"{name} serves {served}, not {version}",
+                      "set the monitor's 'version' to the NFS version that clients use", tells=True)
+    if status:
+        raise NotTold(f"{name} does not understand the call (status {status})", "correct the monitor's port",
+                      tells=True)
 
 
 def _record(talk: Talk) -> bytes:
