@@ -323,7 +323,7 @@ def has_files(pid: int) -> bool:
 def zlogin(folder: Path) -> str:
     """The zlogin of a zone that is this host."""
     file = folder / "zlogin"
-    file.write_text(f"#!/bin/sh\necho $1 >> {folder}/entered\nshift\nexec $*\n")
+    file.write_text(f"#!/bin/sh\necho $1 >> {folder}/entered\nshift\nexec /bin/sh -c \"$*\"\n")
     file.chmod(0o755)
     return str(file)
 

@@ -1,11 +1,12 @@
 """Monitors of shared files, processes, services, and by a command of the operator's own."""
+import shlex
 from typing import Any, List
 
 import pytest
 
 from sundog.kinds import MONITORS, Condition, State
 from sundog.monitor import ask
-from sundog.monitor.parts import talk
+from sundog.monitor.parts import inside, talk
 from sundog.solaris.run import Done
 from sundog.words import made
 from unit.talkers import Act, goes_on_for_ever, says, server
@@ -39,7 +40,6 @@ def test_a_server_of_files_answers_the_call_that_does_nothing(act: Act, conditio
     assert found.condition is condition and said in found.detail, found
 
 
-AGREES = b"\0\0\0\x80\xfeSMB" + bytes(64) + b"\x02\x03" + bytes(58)
 @pytest.mark.parametrize(("lowest", "highest", "said"), [(2, 3, "versions 2 to 3, not 4"), (3, 3, "version 3, not 4")])
 def test_a_server_of_another_nfs_version_has_not_failed(lowest: int, highest: int, said: str) -> None:
     with server(rpc(1, 0, 0, 0, 2, lowest, highest)) as port:
@@ -47,6 +47,7 @@ def test_a_server_of_another_nfs_version_has_not_failed(lowest: int, highest: in
     assert found.condition is UNSURE and said in found.detail and "'version'" in found.warning, found
 
 
+AGREES = b"\0\0\0\x80\xfeSMB" + bytes(64) + b"\x02\x03" + bytes(58)
 
 
 @pytest.mark.parametrize(("reply", "condition", "said"), [
@@ -120,7 +121,8 @@ def test_services_that_smf_has_given_up_are_named_by_the_host_or_the_zone(monkey
     found = look("services", "web1")
     assert (found.condition, found.detail) == (BAD, "svc:/network/http:apache24 is not online")
     assert look("services", ignore="network/http,").condition is GOOD
-    assert host.asked == ["/usr/sbin/zlogin web1 /usr/bin/svcs -x", "/usr/bin/svcs -x"]
+    in_zone, on_host = host.asked
+    assert in_zone.startswith("/usr/sbin/zlogin web1 ") and in_zone.endswith(on_host) and on_host == "/usr/bin/svcs -x"
 
 
 STARTING = "svc:/site/app:default (?)\n State: offline since Monday\nReason: Start method is running.\n\n"
@@ -145,8 +147,14 @@ def test_an_smb_server_that_hangs_up_on_the_dialect_of_the_login_still_serves() 
 
 def test_a_command_runs_as_its_user_in_the_zone_as_it_stands(monkeypatch: pytest.MonkeyPatch) -> None:
     host = Host(monkeypatch, 0, "yes\n")
-    assert look("command", "web1", run="/opt/ask 'a b' $HOME", user="app").condition is GOOD
-    assert host.asked == ["/usr/sbin/zlogin -l app web1 /bin/sh -c '/opt/ask '\"'\"'a b'\"'\"' $HOME'"]
+    look("command", "web1", run="/opt/ask 'a b' $HOME", user="app")
+    words = shlex.split(*host.asked)
+    assert words[:4] == ["/usr/sbin/zlogin", "-l", "app", "web1"]
+    assert words[-3:] == ["/bin/sh", "-c", "/opt/ask 'a b' $HOME"]
+
+
+def test_a_command_that_the_zone_ends_first_has_run_out_of_time_too() -> None:
+    assert inside.outcome(Done(("zlogin",), 0, "", "", False, 5.1), 5.0).timed_out
 
 
 @pytest.mark.parametrize("err", ["zlogin: login allowed only to running zones.\n", "su: Unknown id: app\n"])

@@ -69,9 +69,9 @@ class Call:
     def run(self, argv: Sequence[str], user: str = "") -> Done:
         """A command, in the zone if there is one; as long as the call may take. Raises SundogError."""
         if self.zone:
-            import shlex
-            login = ["-l", user] if user else []
-            return self.here([inside.ZLOGIN, *login, self.zone, *map(shlex.quote, argv)])
+            left_s = self.left_s(argv[0], True)
+            done = run(inside.command(self.zone, user, argv, left_s), timeout_s=left_s, most=MOST_IN_ALL)
+            return inside.outcome(done, left_s)
         from sundog.solaris.user import run_as
         return run_as(_account(user), argv, timeout_s=self.left_s(argv[0], True))
 

@@ -1,0 +1,73 @@
+"""Commands in a zone, by a zlogin that behaves as that of illumos: own process group, status 0 after a signal."""
+import os
+import shutil
+import socket
+import sys
+from pathlib import Path
+from typing import Callable, Iterator
+
+import pytest
+
+from sundog.kinds import MONITORS, Condition, State
+from sundog.monitor import ask
+from sundog.monitor.parts import inside
+from sundog.words import made
+
+GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+#: Every process in the zone inherits the FIFO, which so ends with the last of them.
+ZLOGIN = """#!{python} -IS
+import os, sys
+os.set_inheritable(os.open("{fifo}", os.O_WRONLY), True)
+pid = os.posix_spawn("/bin/bash", ["bash", "-c", " ".join(sys.argv[2:])], os.environ, setpgroup=0)
+sys.exit(os.WEXITSTATUS(os.waitpid(pid, 0)[1]))
+"""
+Wait = Callable[[], object]
+
+
+@pytest.fixture
+def until_empty(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Wait]:
+    """Waits until nothing runs in the zone."""
+    fifo, zlogin = tmp_path / "alive", tmp_path / "zlogin"
+    os.mkfifo(fifo)
+    zlogin.write_text(ZLOGIN.format(python=sys.executable, fifo=fifo))
+    zlogin.chmod(0o755)
+    monkeypatch.setattr(inside, "ZLOGIN", str(zlogin))
+    end = os.open(fifo, os.O_RDONLY | os.O_NONBLOCK)
+    os.set_blocking(end, True)
+    yield lambda: os.read(end, 1)
+    os.close(end)
+
+
+@pytest.fixture(params=["dash", "bash", "ksh93"])
+def shell(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The zone's /bin/sh."""
+    path = shutil.which(request.param) or pytest.skip(f"needs {request.param}")
+    monkeypatch.setattr(inside, "PLAIN_SHELL", path)
+
+
+def look(type_name: str, within_s: float, **params: str) -> State:
+    return ask(type_name, made(MONITORS.module(type_name).Params, params), within_s, zone="web1")
+
+
+@pytest.mark.parametrize(("command", "condition", "said"), [
+    ("cat; echo 'a  b' \"it's\" '$HOME'", GOOD, "a  b it's $HOME"), ("true", GOOD, "it says nothing"),
+    ("echo no order >&2; exit 3", BAD, "it says 'no order' (status 3)"), ("exit 250", UNSURE, "status 251"),
+    ("kill -9 $$", UNSURE, "status 137"), ("kill -INT $$", UNSURE, "ended with status"),
+    ("kill -9 0", UNSURE, "status -9")])
+def test_only_a_command_that_ends_well_is_good_and_nothing_stays_behind(
+        shell: None, until_empty: Wait, command: str, condition: Condition, said: str) -> None:
+    found = look("command", 300.0, run=command)
+    assert found.condition is condition and said in found.detail, found
+    until_empty()
+
+
+def test_a_command_whose_time_is_over_is_ended_with_its_children(shell: None, until_empty: Wait) -> None:
+    found = look("command", 0.5, run="trap '' TERM; sleep 300 & sleep 300")
+    assert found.condition is UNSURE and "did not end within 0.5 s" in found.detail, found
+    until_empty()
+
+
+def test_a_connection_that_is_never_accepted_is_given_up_in_the_zone_too(until_empty: Wait) -> None:
+    with socket.create_server(("127.0.0.1", 0), backlog=0) as full, socket.create_connection(full.getsockname()):
+        assert look("tcp", 0.5, port=str(full.getsockname()[1]), expect="hello").condition is UNSURE
+        until_empty()
