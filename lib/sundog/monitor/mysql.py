@@ -11,7 +11,8 @@ from sundog.monitor.parts.verdicts import NotTold, foreign
 from sundog.monitor.parts.words import Certificate, Host, Level, Port, Secret
 
 TITLE = "database (MySQL, MariaDB)"
-EXAMPLE = "{type: mysql, user: monitor, password_file: /etc/sundog/db-password, database: shop, level: write}"
+EXAMPLE = ("{type: mysql, user: monitor, password_file: /etc/sundog/db-password, certificate: any, database: shop, "
+           "level: write}")
 NEEDS = ("pymysql",)
 #: Error numbers; any other is for an operator to correct.
 CAUSES = {
@@ -30,7 +31,7 @@ class Params(NamedTuple):
     port: Annotated[Port, "where it listens"] = Port("3306")
     database: Annotated[Optional[Field], "which database; `write` needs one", "none"] = None
     level: LevelKey = Level("read")
-    certificate: Annotated[Optional[Certificate], "speak TLS, and accept this one", "no TLS"] = None
+    certificate: Annotated[Optional[Certificate], "speak TLS, as MySQL 8 needs, and accept this one", "no TLS"] = None
     table: TableKey = None
     connection: ConnectionKey = Keeping("keep")
     lag: LagKey = Duration("1m")
@@ -112,8 +113,9 @@ class MySQL(Direct):
 
     def meaning(self, error: Exception) -> SundogError:
         if len(error.args) != 2 or not isinstance(error.args[0], int):
-            return NotTold(f"its login is not understood: {quoted(str(error))}", "give the monitor a user with a "
-                           "simple password (mysql_native_password), or use TLS", tells=True)
+            # Without TLS, caching_sha2_password needs `cryptography`, which the package cannot carry.
+            return NotTold(f"its login is not understood: {quoted(str(error))}", "use TLS (certificate: any), or give "
+                           "the monitor a user with mysql_native_password", tells=True)
         number, message = error.args
         cause = next((cause for cause, numbers in CAUSES.items() if number in numbers), Cause.SETUP)
         return Refused(cause, number, str(message))

@@ -1,14 +1,17 @@
 """Servers that Debian does not package, played by small ones: Oracle's listener, application servers; bad input."""
 import json
 import re
+import socket
 from hashlib import md5
 
 import pytest
+import yaml
 
 from sundog.config.load import examine
 from sundog.errors import SundogError
 from sundog.kinds import MONITORS, Condition
-from sundog.monitor import ask
+from sundog.link.tcp.certificate import certificate
+from sundog.monitor import ask, mysql
 from sundog.monitor.odbc import Driver, Source
 from sundog.monitor.parts.rpc import packed
 from sundog.monitor.parts.sql.levels import Cause
@@ -69,6 +72,38 @@ def test_oracle_that_hangs_up_on_a_client_it_forbids_is_a_warning(look):
 
 def test_a_db2_client_without_a_catalogue_is_no_failure_of_the_server():
     assert Driver.explain(Exception("58031", "[IBM][CLI Driver] SQL1031N"))[0] is Cause.SETUP
+
+
+def mysql_8(line: socket.socket) -> None:
+    """caching_sha2_password with an empty cache: it takes the password by TLS, or encrypted with its RSA key."""
+    def reply(body: bytes) -> bytes:
+        line.sendall(len(body).to_bytes(3, "little") + bytes(((head[3] + 1) % 256,)) + body)
+        return heard()
+
+    def heard() -> bytes:
+        head[:] = line.recv(4)
+        return line.recv(int.from_bytes(head[:3], "little")) if head else b""
+    head = bytearray(b"\0\0\0\xff")
+    login = reply(b"\x0a8.4.0\0\1\0\0\0saltsalt\0\xff\xff\xff\2\0\x0f\0\x15" + bytes(10)
+                  + b"saltsaltsalt\0caching_sha2_password\0")
+    if len(login) == 32:                # the request for TLS
+        line = certificate().context.wrap_socket(line, server_side=True)
+        heard()
+    with line:
+        if reply(b"\1\4") != b"secret\0":
+            reply(b"\1-----BEGIN PUBLIC KEY-----")
+            return
+        while reply(b"\0\0\0\2\0\0\0") not in (b"", b"\1"):
+            pass
+
+
+def test_mysql_8_is_entered_by_tls_as_in_the_example(look, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(pytest.importorskip("pymysql._auth"), "_have_cryptography", False)      # as in the package
+    with server(mysql_8) as port:
+        found = look("mysql", port, level="connect")
+        assert found.condition is UNSURE and "use TLS (certificate: any)" in found.warning, found
+        found = look("mysql", port, level="connect", certificate=yaml.safe_load(mysql.EXAMPLE)["certificate"])
+        assert found.condition is GOOD, found
 
 
 def pages(*answers):
