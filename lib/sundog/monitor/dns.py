@@ -9,7 +9,7 @@ from sundog.monitor.parts.words import Host, Port
 
 TITLE = "name server (DNS)"
 EXAMPLE = "{type: dns, host: 10.0.0.100, name: www.example.com, expect: 10.0.0.80}"
-_A, _AAAA, _HEAD = 1, 28, 12
+_A, _AAAA, _HEAD, _TRUNCATED = 1, 28, 12, 0x02
 #: Response codes (RFC 1035, 4.1.1) that the question is to blame for.
 _OURS = {1: "it does not understand the question", 3: "it has no such name", 5: "it refuses to answer this host"}
 
@@ -17,29 +17,51 @@ _OURS = {1: "it does not understand the question", 3: "it has no such name", 5: 
 class Params(NamedTuple):
     name: Annotated[Host, "the name to ask for"]
     host: Annotated[Host, "on which address"] = Host("127.0.0.1")
-    port: Annotated[Port, "where it listens (UDP)"] = Port("53")
+    port: Annotated[Port, "where it listens (UDP; TCP for a truncated answer)"] = Port("53")
     expect: Annotated[Optional[Address], "an address that the name has to have", "any answer is enough"] = None
 
 
 def ask(p: Params, call: Call) -> str:
     kind = _AAAA if p.expect is not None and ":" in p.expect else _A
-    mark = os.urandom(2)
     name = b"".join(bytes((len(part),)) + part for part in p.name.rstrip(".").encode().split(b"."))
     question = name + b"\0" + kind.to_bytes(2, "big") + b"\0\1"
-    reply = call.datagram(p.host, int(p.port), mark + b"\1\0\0\1" + bytes(6) + question,
-                          lambda said: said[:2] == mark and len(said) >= _HEAD and bool(said[2] & 0x80))
+    query = os.urandom(2) + b"\1\0\0\1" + bytes(6) + question
+    reply = call.datagram(p.host, int(p.port), query, lambda said: answers(query, said))
+    if reply[2] & _TRUNCATED and not reply[3] & 0x0F:
+        if p.expect is None:
+            return f"it answers for {p.name}"
+        reply = whole_answer(p, call, query)
     code = reply[3] & 0x0F
     if code in _OURS:
         raise NotTold(f"{_OURS[code]}: {p.name}", "correct the monitor's name, or the server's data", tells=True)
     if code:
         raise NotServed(f"it answers error {code}" + (", server failure" if code == 2 else ""))
     try:
-        found = list(addresses(reply, _HEAD + len(question)))
+        found = list(addresses(reply, len(query)))
     except IndexError:
         raise NotTold("its answer breaks off", tells=True) from None
     if p.expect is not None and p.expect.identity not in found:
         raise NotServed(f"{p.name} has {', '.join(found[:5]) or 'no address'}, and not {p.expect}")
     return f"{p.name} has {', '.join(found[:5]) or 'no address'}"
+
+
+def answers(query: bytes, said: bytes) -> bool:
+    return said[:2] == query[:2] and len(said) >= _HEAD and bool(said[2] & 0x80)
+
+
+def whole_answer(p: Params, call: Call, query: bytes) -> bytes:
+    """By TCP (RFC 7766). The server has just answered by UDP, so no trouble here is its failure."""
+    try:
+        with call.to(p.host, int(p.port)) as talk:
+            talk.send(len(query).to_bytes(2, "big") + query)
+            reply = talk.exactly(int.from_bytes(talk.exactly(2), "big"))
+        if answers(query, reply) and not reply[2] & _TRUNCATED:
+            return reply
+        trouble = "no whole one comes"
+    except (NotServed, NotTold) as error:
+        trouble = error.what
+    raise NotTold(f"its answer is truncated, and by TCP {trouble}",
+                  "let it answer by TCP, or ask for a name with fewer addresses", tells=True)
 
 
 def addresses(reply: bytes, at: int) -> Iterator[str]:

@@ -2,6 +2,7 @@
 import socket
 import ssl
 import threading
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, Dict, List
 
@@ -12,7 +13,7 @@ from sundog.link.tcp.certificate import certificate
 from sundog.monitor import ask
 from sundog.monitor.parts.certificate import end_of
 from sundog.words import made
-from unit.talkers import Act, free_port, goes_on_for_ever, keeps_silent, says, server
+from unit.talkers import Act, free_port, goes_on_for_ever, hangs_up, keeps_silent, says, server
 
 GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
 LINES = ("smtp", "ftp", "pop3", "imap")
@@ -129,6 +130,21 @@ def test_a_server_that_wants_a_client_certificate_has_not_failed() -> None:
     assert found.condition is UNSURE and "wants a client certificate" in found.warning, found
 
 
+def says_goodbye(line: socket.socket) -> None:
+    """With the alert close_notify."""
+    line.recv(4096)
+    line.sendall(b"\x15\3\3\0\2\1\0")
+
+
+@pytest.mark.parametrize(("act", "condition", "said"), [
+    (hangs_up, BAD, "hangs up instead of TLS"), (says_goodbye, BAD, "hangs up instead of TLS"),
+    (says(b"* OK no TLS here\r\n"), UNSURE, "does not agree on TLS")])
+def test_a_server_that_hangs_up_instead_of_tls_has_failed(act: Act, condition: Condition, said: str) -> None:
+    with server(act) as port:
+        found = look("imap", port, tls="direct")
+    assert found.condition is condition and said in found.detail, found
+
+
 LDAP_OK = bytes.fromhex("0a0100 0400 0400")
 
 
@@ -153,10 +169,10 @@ def test_a_directory_finds_an_entry(replies: List[bytes], condition: Condition, 
     assert found.condition is condition and said in found.detail, found
 
 
-def name_server(flags: bytes, records: bytes, count: int, loses: int = 0) -> Any:
+def name_server(flags: bytes, records: bytes, count: int, loses: int = 0, port: int = 0) -> Any:
     """The socket of one, with a thread that answers one question after it has lost so many."""
     line = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-    line.bind(("127.0.0.1", 0))
+    line.bind(("127.0.0.1", port))
 
     def serve() -> None:
         for _ in range(loses + 1):
@@ -178,6 +194,34 @@ ALIAS, ADDRESS = b"\xc0\x0c\0\5\0\1\0\0\0\1\0\2\xc0\x0c", b"\3www\xc0\x0c\0\1\0\
 def test_a_name_server_knows_a_name(flags: bytes, records: bytes, count: int, condition: Condition, said: str) -> None:
     with name_server(flags, records, count) as line:
         found = look("dns", line.getsockname()[1], name="www.example.com", expect="10.0.0.80")
+    assert found.condition is condition and said in found.detail, found
+
+
+def by_tcp(records: bytes) -> Act:
+    def act(line: socket.socket) -> None:
+        asked = line.recv(1000)[2:]
+        reply = asked[:2] + b"\x81\x80\0\1\0\1" + bytes(4) + asked[12:] + records
+        line.sendall(len(reply).to_bytes(2, "big") + reply)
+    return act
+
+
+@pytest.mark.parametrize(("act", "params", "condition", "said"), [
+    (by_tcp(ADDRESS), {"expect": "10.0.0.80"}, GOOD, "x has 10.0.0.80"),
+    (by_tcp(ADDRESS), {"expect": "10.0.0.81"}, BAD, "and not 10.0.0.81"),
+    (hangs_up, {"expect": "10.0.0.80"}, UNSURE, "its answer is truncated"),
+    (lambda line: line.sendall(b"\0\1?"), {"expect": "10.0.0.80"}, UNSURE, "its answer is truncated"),
+    (hangs_up, {}, GOOD, "it answers")])
+def test_a_truncated_answer_is_asked_for_again_by_tcp(
+        act: Act, params: Dict[str, str], condition: Condition, said: str) -> None:
+    with ExitStack() as stack:
+        while True:
+            port = stack.enter_context(server(act))
+            try:
+                stack.enter_context(name_server(b"\x83\x80", b"", 0, port=port))
+                break
+            except OSError:             # free for TCP, but taken for UDP
+                continue
+        found = look("dns", port, name="x", **params)
     assert found.condition is condition and said in found.detail, found
 
 

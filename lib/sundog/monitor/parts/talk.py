@@ -318,6 +318,10 @@ class Talk:
         except ssl.SSLCertVerificationError as error:
             raise Untrusted(f"the certificate of {self.where} is not trusted: {error.verify_message}") from None
         except ssl.SSLError as error:
+            # Some Pythons pass OpenSSL 3's unexpected end on as a plain SSLError.
+            if (isinstance(error, (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError))
+                    or error.reason == "UNEXPECTED_EOF_WHILE_READING"):
+                raise NotServed(f"{self.where} hangs up instead of TLS") from None
             said = (error.reason or str(error)).replace("_", " ").lower()
             raise NotTold(f"{self.where} does not agree on TLS: {said}", "is that the port for TLS?",
                           tells=True) from None
