@@ -23,8 +23,8 @@ from unit.monitor.real_servers import SERVERS, private_network, running, zlogin 
 
 WITHIN_S, HUNG_WITHIN_S, STARTS_S = 5.0, 1.0, 180.0
 SHORT = {Condition.ONLINE: "good", Condition.FAILED: "bad", Condition.UNKNOWN: "unknown"}
-EXPECTED = {"healthy": "good", "healthy, by zlogin": "good", "refusing": "unknown", "hung": "unknown",
-            "hung, long look": "bad", "stopped": "bad"}
+EXPECTED = {"started": "good", "healthy": "good", "healthy, by zlogin": "good", "refusing": "unknown",
+            "hung": "unknown", "hung, long look": "bad", "stopped": "bad"}
 
 
 def main():
@@ -37,21 +37,23 @@ def main():
             for state, found, took_s in states(server):
                 answer = SHORT[found.condition]
                 print(f"| {name} | {state} | {answer} | {took_s * 1000:.0f} ms | {found.detail} |", flush=True)
-                if answer != EXPECTED.get(state, answer) or state == "refusing" and not found.warning:
+                if state != "starting" and answer != EXPECTED[state] or state == "refusing" and not found.warning:
                     unexpected.append(f"{name} {state}")
     sys.exit(f"unexpected: {'; '.join(unexpected)}" if unexpected else 0)
 
 
 def starting(server):
-    """Each different answer up to the first good one, with the time since the start."""
+    """Each different answer with the time since the start; "started" is the first good one, or the last in time."""
     seen = set()
-    while time.monotonic() < server.began_at + STARTS_S:
+    while True:
         found = server.look(WITHIN_S)
+        took_s = time.monotonic() - server.began_at
+        if found.condition is Condition.ONLINE or took_s > STARTS_S:
+            yield "started", found, took_s
+            return
         if found.detail not in seen:
             seen.add(found.detail)
-            yield "starting", found, time.monotonic() - server.began_at
-        if found.condition is Condition.ONLINE:
-            return
+            yield "starting", found, took_s
         time.sleep(0.01)
 
 
