@@ -1,19 +1,61 @@
-"""The README's first command does what it says."""
+"""pip installs all of it from git, by way of a wheel, into an empty environment. The demo runs there."""
 import json
+import os
 import subprocess
+import sys
 from pathlib import Path
+from typing import Iterator, Tuple
 
 import pytest
+
+# Whichever test comes first builds the wheel.
+pytestmark = pytest.mark.timeout(360)
 
 TOP = Path(__file__).parents[3]
 
 
-@pytest.mark.lab
-@pytest.mark.timeout(240)
-def test_the_demo_fails_over_without_losing_a_write_or_running_anything_twice(tmp_path: Path) -> None:
-    out = tmp_path / "out.json"
-    done = subprocess.run([TOP / "bin/demo", "--json", out], capture_output=True, text=True, timeout=220, check=False)
+def run(*argv: object, cwd: Path) -> str:
+    """What it prints. The environment names no checkout."""
+    plain = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
+    done = subprocess.run([str(word) for word in argv], cwd=cwd, env=plain, capture_output=True, text=True,
+                          timeout=220, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
-    facts = json.loads(out.read_text())
+    return done.stdout
+
+
+@pytest.fixture(scope="module")
+def installed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Tuple[Path, Path]]:
+    """A folder elsewhere, and the environment in it."""
+    top = tmp_path_factory.mktemp("elsewhere")
+    pip = [sys.executable, "-m", "pip", "-q", "--disable-pip-version-check"]
+    run(*pip, "wheel", "--no-deps", "-w", top, f"git+file://{TOP}", cwd=top)
+    run(sys.executable, "-m", "venv", "--without-pip", top / "env", cwd=top)
+    run(*pip, "--python", top / "env/bin/python", "install", next(top.glob("sundog-*.whl")), cwd=top)
+    yield top, top / "env"
+
+
+def test_every_file_of_the_library_the_lab_and_the_demo_is_there(installed: Tuple[Path, Path]) -> None:
+    top, env = installed
+    site = next(env.glob("lib/python3*/site-packages"))
+    run("sh", "-c", f"git -C '{TOP}' archive HEAD lib | tar x", cwd=top)
+    committed = [path for path in (top / "lib").rglob("*") if path.is_file()]
+    assert len(committed) > 400
+    for path in committed:
+        there = site / path.relative_to(top / "lib")
+        assert there.read_bytes() == path.read_bytes()
+        assert there.suffix == ".py" or os.access(there, os.X_OK) == os.access(path, os.X_OK), there
+
+
+def test_the_installed_command_checks_a_configuration(installed: Tuple[Path, Path]) -> None:
+    top, env = installed
+    file = next(env.glob("lib/python3*/site-packages/sunlab/demo/files/cluster.yaml"))
+    assert "cluster shop is good" in run(env / "bin/sundog", "check", file, cwd=top)
+
+
+@pytest.mark.lab
+def test_the_demo_fails_over_without_losing_a_write_or_running_anything_twice(installed: Tuple[Path, Path]) -> None:
+    top, env = installed
+    run(env / "bin/sunlab", "demo", "--json", top / "out.json", cwd=top)
+    facts = json.loads((top / "out.json").read_text())
     assert (facts["double_active"], facts["lost_writes"], facts["rejoined"]) == (0, 0, True)
     assert facts["acknowledged_writes"] > 100

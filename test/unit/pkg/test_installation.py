@@ -1,22 +1,24 @@
-"""pip installs all of it: from git by way of a wheel, into an empty environment, used outside of any checkout."""
+"""The programs start from a checkout, and with only what the package carries. test_demo.py runs the wheel."""
 import os
+import runpy
 import subprocess
 import sys
 from pathlib import Path
-from typing import Iterator, Tuple
 
 import pytest
 
 pytestmark = pytest.mark.slow
 
 TOP = Path(__file__).parents[3]
-#: The launcher, the parts of the package and the library, as the lab installs them in a node.
-LAY = """
+CLUSTER = TOP / "lib/sunlab/demo/files/cluster.yaml"
+#: What is imported only on first use, then the console's first page.
+SERVE = """
 import sys
-from pathlib import Path
-from sunlab import image
-image.precompile = lambda *given: None
-image.install_product(Path(sys.argv[1]))
+sys.path[:0] = sys.argv[1:]
+import kazoo.client, pexpect, pg8000.native, pymysql, pysnmp.hlapi.v3arch.asyncio, rich.style, smb.SMBConnection
+from unit.console.served import serve
+with serve({}, ".") as served:
+    print(served.stranger().get("/").status)
 """
 
 
@@ -28,43 +30,22 @@ def run(*argv: object, cwd: Path) -> str:
     return done.stdout
 
 
-@pytest.fixture(scope="module")
-def installed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Tuple[Path, Path]]:
-    """A folder elsewhere, and the environment in it."""
-    top = tmp_path_factory.mktemp("elsewhere")
-    pip = [sys.executable, "-m", "pip", "-q", "--disable-pip-version-check"]
-    run(*pip, "wheel", "--no-deps", "-w", top, f"git+file://{TOP}", cwd=top)
-    run(sys.executable, "-m", "venv", "--without-pip", top / "env", cwd=top)
-    run(*pip, "--python", top / "env/bin/python", "install", next(top.glob("sundog-*.whl")), cwd=top)
-    yield top, top / "env"
-
-
-def test_every_file_of_the_library_the_lab_and_the_demo_is_there(installed: Tuple[Path, Path]) -> None:
-    top, env = installed
-    site = next(env.glob("lib/python3*/site-packages"))
-    run("sh", "-c", f"git -C '{TOP}' archive HEAD lib | tar x", cwd=top)
-    committed = [path for path in (top / "lib").rglob("*") if path.is_file()]
-    assert len(committed) > 400
-    for path in committed:
-        there = site / path.relative_to(top / "lib")
-        assert there.read_bytes() == path.read_bytes()
-        assert there.suffix == ".py" or os.access(there, os.X_OK) == os.access(path, os.X_OK), there
-
-
-def test_the_lab_finds_all_parts_of_the_package_and_the_commands_run(installed: Tuple[Path, Path]) -> None:
-    top, env = installed
-    run(env / "bin/python", "-c", LAY, top / "node", cwd=top)
-    for name in ("usr/sbin/sundog", "usr/lib/svc/method/sundogd", "usr/lib/svc/manifest/system/sundog/coordinator.xml",
-                 "usr/lib/sundog/lib/sundog/cli/main.py"):
-        assert (top / "node" / name).is_file()
-    assert "usage: sunlab demo" in run(env / "bin/sunlab", "demo", "--help", cwd=top)
-    file = next(env.glob("lib/python3*/site-packages/sunlab/demo/files/cluster.yaml"))
-    assert "cluster shop is good" in run(env / "bin/sundog", "check", file, cwd=top)
-
-
 def test_the_commands_run_from_a_checkout_and_import_nothing_of_the_current_folder(tmp_path: Path) -> None:
     for name in ("socket", "json", "sundog", "sunlab"):
         (tmp_path / f"{name}.py").write_text("raise SystemExit('trapped')")
     assert "usage: sunlab" in run(TOP / "bin/sunlab", "--help", cwd=tmp_path)
-    assert "cluster shop is good" in run(TOP / "bin/sundog", "check", TOP / "lib/sunlab/demo/files/cluster.yaml",
-                                         cwd=tmp_path)
+    assert "cluster shop is good" in run(TOP / "bin/sundog", "check", CLUSTER, cwd=tmp_path)
+
+
+def test_the_command_and_the_console_start_with_only_the_carried_versions(
+        tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.syspath_prepend(TOP / "pkg")
+    build = runpy.run_path(str(TOP / "pkg/build"), run_name="build")
+    for wheel in build["download"](tmp_path / "wheels"):
+        list(build["unpack"](wheel, tmp_path))
+    library = tmp_path / "carried"
+    (library / "sundog").symlink_to(TOP / "lib/sundog")
+    python = sys.executable, "-IS"
+    assert "cluster shop is good" in run(*python, library / "sundog/launch.py", "-m", "sundog.cli.main", "check",
+                                         CLUSTER, cwd=tmp_path)
+    assert run(*python, "-c", SERVE, library, TOP / "test", cwd=tmp_path) == "200\n"
