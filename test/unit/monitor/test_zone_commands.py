@@ -52,7 +52,7 @@ def look(type_name: str, within_s: float, **params: str) -> State:
 @pytest.mark.parametrize(("command", "condition", "said"), [
     ("cat; echo 'a  b' \"it's\" '$HOME'", GOOD, "a  b it's $HOME"), ("true", GOOD, "it says nothing"),
     ("echo no order >&2; exit 3", BAD, "it says 'no order' (status 3)"), ("exit 250", UNSURE, "status 251"),
-    ("kill -9 $$", UNSURE, "status 137"), ("kill -INT $$", UNSURE, "ended with status"),
+    ("kill -9 $$", UNSURE, "status 137"), ("kill -TERM $$", UNSURE, "status 143"),
     ("kill -9 0", UNSURE, "status -9")])
 def test_only_a_command_that_ends_well_is_good_and_nothing_stays_behind(
         shell: None, until_empty: Wait, command: str, condition: Condition, said: str) -> None:
