@@ -44,10 +44,14 @@ class Chronicle:
         if entry["code"] in _OWN:
             self._file.put({**entry, "ledger": self._version, "was": entry["node"], "own": 1})
 
+    def is_late(self, leads: bool) -> bool:
+        """Does the next ledger tell of what came about without this host?"""
+        return self._first and not leads
+
     def follow(self, before: Ledger, after: Ledger, leads: bool, leaving: Mapping[str, float],
                silent_s: Callable[[str], float]) -> None:
         """`silent_s`: how long a node that is lost had been silent by now."""
-        late, self._version = self._first and not leads, after.version
+        late, self._version = self.is_late(leads), after.version
         for line in lines(before, after, leaving):
             more: List[Tuple[str, Union[str, float]]] = [("ledger", after.version)]
             served = _serving(before.groups.get(line.group, NEW))

@@ -98,7 +98,7 @@ class Daemon(Desk):
         self.orders, self.health, self.fencer, self.reservations = orders, health, fencer, reservations
         self.settlement, self.control, self.disks, self.pinger = settlement, control, disks, pinger
         self.since = Since(os.path.join(os.path.dirname(control.path), "since"))
-        self.since.follow(self.loop.time(), self.node.ledger.groups)
+        self.since.follow(self.loop.time(), self.node.ledger.groups, late=True)
         self.watched = Watched(self.loop, self.name, execution, lambda: self.node.ledger, self.happen, self.tell)
         self.chronicle = Chronicle(self.name, os.path.dirname(self.journal.path), self.journal.say, self.tell)
         self.journal.follow(self.chronicle.hear)
@@ -168,8 +168,8 @@ class Daemon(Desk):
                 self.execution.learned(self.node.assigned)
             self._unsure = self.node.unsure
         if self.node.ledger is not before:
-            self.since.follow(now, self.node.ledger.groups)
             leads = self.node.leader == self.name
+            self.since.follow(now, self.node.ledger.groups, self.chronicle.is_late(leads))
             leaving = {**dict.fromkeys(before.detached, now), **self.node.parting}
             wait_s = before.wait_s(self.cluster.timing)
             self.chronicle.follow(before, self.node.ledger, leads, leaving, lambda node:

@@ -118,6 +118,7 @@ class _Group:
             self.away_s += max(at - self.away_at, 0.0)
         self.state, self.node, self.since, self.why = state, str(entry["node"]), str(entry["time"]), why
         self.code = str(entry["code"])
+        self.was = self.was or str(entry.get("was", ""))                # a group's first start may have come before
         self.late = self.late or bool(entry.get("late"))
 
 

@@ -130,6 +130,14 @@ def test_the_first_start_of_a_group_is_no_incident() -> None:
     assert incidents([wait], BEGAN + 9)[0].groups[0].state == "nowhere"
 
 
+def test_a_failover_soon_after_a_first_start_that_had_to_wait_is_an_incident() -> None:
+    first = [db(0, "OFFLINE", "", f"{whys.NOWHERE}n1: failed here once"), db(3, "ASSIGNED", "n1", "n1 can run it now"),
+             db(4, "GROUP-ONLINE", "n1", "")]
+    moved = [db(9, "MOVE", "n2", "ill on n1: it does not answer", "n1"), db(12, "GROUP-ONLINE", "n2", "")]
+    (found,) = incidents([*first, *moved], BEGAN + 99)
+    assert (found.groups[0].was, found.groups[0].node) == ("n1", "n2")
+
+
 # ---- the chronicle itself
 
 def ledger(version: int, joined: bool = True, **groups: GroupEntry) -> Ledger:

@@ -359,3 +359,10 @@ def test_a_node_that_was_taken_out_of_the_configuration_proves_nothing_of_anothe
     view = View(20.0, "n1", cluster, peers, 10.0, 10.0, Proofs(), fork.View(absent=True))
     entry = plan.make(view, before, {}, {}, Present()).ledger.groups["web"]
     assert (entry.state, entry.owner, entry.force) == (STARTING, "n1", False)
+
+
+def test_each_node_keeps_its_name_and_the_end_of_its_reason_where_a_group_fits_nowhere() -> None:
+    verdicts = {"n1": f"first {'x' * 400} export it", "n2": "down", "n3": f"third {'y' * 400} reset it"}
+    why = placement.Placement(None, tuple(placement.Candidate(*one) for one in verdicts.items())).reasons
+    assert len(why) == 300 and [(part[:9], part[-8:]) for part in why.split("; ")] == [
+        ("n1: first", "xport it"), ("n2: down", "n2: down"), ("n3: third", "reset it")]

@@ -53,6 +53,21 @@ def test_a_group_that_somebody_uses_goes_on_and_its_reason_names_him(op: str) ->
     assert site.stops() == [True, True] and site.web.state == ("starting" if op == "move" else "offline")
 
 
+def test_a_node_that_leaves_does_not_wait_out_the_pause_of_a_group_that_was_in_use() -> None:
+    site = Site().asks("move").ends(kept=True)
+    for _ in range(5):
+        site.asks("vacate", "n1").run(5.0)
+    assert site.stops() == [True]
+    site.run(6.0)
+    assert site.asks("vacate", "n1").run(0.5).stops() == [True, True]
+
+
+def test_who_used_a_group_on_its_former_node_holds_up_no_move_from_the_next() -> None:
+    site = Site().asks("move", "n2").ends(kept=True).run(1.0).asks("move", "n2").ends(ok=True)
+    site.happen("n2", events.Activated("web", 2, True))
+    assert site.run(1.0).asks("vacate", "n2").run(0.5).stops("n2") == [True]
+
+
 def test_svcadm_disable_of_a_group_costs_no_host_that_somebody_works_on() -> None:
     site = Site()
     site.happen("n1", events.OperatorDisabled("web"))

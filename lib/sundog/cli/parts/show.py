@@ -144,14 +144,15 @@ def group_rows(status: Mapping[str, Any]) -> List[Row]:
     for name, group in status["groups"].items():
         owner = group.get("owner") if group["state"] != "offline" else None
         state = group["state"] if group.get("wanted") in (None, "online") or group["state"] != "offline" else "off"
-        rows.append((name, state, age(group.get("since_s")), owner or "-", resources(group), reason(group) or "-"))
+        lasts = f"{'>' if group.get('earlier') else ''}{age(group.get('since_s'))}"
+        rows.append((name, state, lasts, owner or "-", resources(group), reason(group) or "-"))
     return rows
 
 
 def reason(group: Mapping[str, Any]) -> str:
     """Why it is as it is, and since when that is so."""
     why, since = str(group.get("why") or ""), clock(group.get("why_since"))
-    return f"{why} ({since})" if why and since else why
+    return f"{why} ({'before ' if group.get('why_earlier') else ''}{since})" if why and since else why
 
 
 def resources(group: Mapping[str, Any]) -> str:

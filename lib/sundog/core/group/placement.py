@@ -11,7 +11,7 @@ from sundog.core.group.load import Load
 from sundog.core.group.objections import Nodes as Nodes
 from sundog.core.group.objections import objection as objection
 from sundog.core.ledger import whys
-from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, GroupEntry, Ledger, shortened
+from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, GroupEntry, Ledger, joined
 
 
 @dataclass(frozen=True)
@@ -35,7 +35,7 @@ class Placement:
         nodes: Dict[str, List[str]] = {}
         for one in self.candidates:
             nodes.setdefault(one.verdict, []).append(one.node)
-        return shortened("; ".join(f"{', '.join(names)}: {verdict}" for verdict, names in nodes.items()))
+        return joined([f"{', '.join(names)}: {verdict}" for verdict, names in nodes.items()])
 
 
 def as_it_is(candidates: Iterable[Candidate], entry: GroupEntry) -> List[Candidate]:

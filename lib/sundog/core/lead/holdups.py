@@ -25,6 +25,12 @@ class Holdups:
         for group in groups:
             self._pauses.pop(group, None)
 
+    def shorten(self, until: float, groups: Iterable[str]) -> None:
+        """Their pauses end by then."""
+        for group in self._pauses.keys() & set(groups):
+            ends, pause_s = self._pauses[group]
+            self._pauses[group] = min(ends, until), pause_s
+
     def is_over(self, now: float, group: str) -> bool:
         """Has a pause ended of late, so that the next is in a row with it?"""
         until, pause_s = self._pauses.get(group, (now, 0.0))

@@ -138,6 +138,7 @@ def _carry_out(view: View, draft: Draft, ask: Ask, nodes: placement.Nodes,
         return requests.Outcome(draft.ledger, True, "")
     if ask.op == requests.VACATE:
         draft.vacated.update(ask.node.split(","))
+        upkeep.try_soon(view, draft)
         return requests.Outcome(draft.ledger, True, "")
     if ask.op in upkeep.OPS:
         upkeep.try_again(ask, view, draft.ledger)
@@ -362,6 +363,8 @@ def _move_groups(view: View, draft: Draft, nodes: placement.Nodes) -> None:
         if before.upkeep and suspended(before.upkeep, group.name) is not None:
             continue
         relief.relieve(view, draft, group, nodes)
+        if draft.entry(group.name).state == STARTING:
+            view.holdups.forget([group.name])           # it has stopped, so nobody holds it up any more
         if not view.holdups.waits(view.now, group.name):
             _send_off(draft, group, nodes)
             failback.send_home(view, draft, group, nodes)

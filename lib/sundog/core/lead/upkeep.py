@@ -20,6 +20,7 @@ SUSPEND, RESUME = "suspend", "resume"
 OPS = (SUSPEND, RESUME)
 TOO_EARLY = ("not every host has shown yet that its version of Sundog knows of maintenance",
              "upgrade those that 'sundog log' names with FORMAT-WAITS; after a start it takes a few seconds")
+_VACATE_PAUSE_S = 30.0
 _LONGEST = 100                          # characters of a reason
 
 
@@ -48,6 +49,12 @@ def try_again(ask: Ask, view: View, ledger: Ledger) -> None:
     """A drain does not wait out the pause of a group that was in use at an earlier attempt."""
     if ask.op == SUSPEND:
         view.holdups.forget(name for name, entry in ledger.groups.items() if entry.owner == ask.node)
+
+
+def try_soon(view: View, draft: Draft) -> None:
+    """An operator waits for the nodes that leave, and asks again and again: not each time may interrupt a group."""
+    view.holdups.shorten(view.now + _VACATE_PAUSE_S,
+                         (name for name, entry in draft.ledger.groups.items() if entry.owner in draft.vacated))
 
 
 def words(upkeep: Upkeep) -> "tuple[str, ...]":

@@ -3,7 +3,7 @@
 A group's entry moves only along LEGAL; every activation has a new epoch. Nothing here decides when to move.
 """
 from dataclasses import dataclass, field, replace
-from typing import Dict, FrozenSet, Mapping, Optional, Tuple
+from typing import Dict, FrozenSet, Mapping, Optional, Sequence, Tuple
 
 from sundog.config.model import Cluster, Timing
 from sundog.core.ledger import formats
@@ -20,7 +20,7 @@ LEGAL: Mapping[str, FrozenSet[str]] = {
     STOPPING: frozenset({OFFLINE, STOP_FAILED, ONLINE}),        # online on the same epoch: a gentle stop was given up
     STOP_FAILED: frozenset({OFFLINE, STOPPING}),
 }
-_LONGEST_WHY = 300
+_LONGEST_WHY, _SHORTEST_PART = 300, 40
 
 
 def shortened(text: str, longest: int = _LONGEST_WHY) -> str:
@@ -33,6 +33,18 @@ def shortened(text: str, longest: int = _LONGEST_WHY) -> str:
         return text
     last = longest // 2
     return f"{text[:longest - last - 1]}…{text[-last:]}"
+
+
+def joined(texts: Sequence[str]) -> str:
+    """One `why` of several, each shortened by itself: the end of one must not read as that of another."""
+    whole = "; ".join(texts)
+    if len(whole) <= _LONGEST_WHY:
+        return whole
+    room, kept = _LONGEST_WHY + 2, {}
+    for done, text in enumerate(sorted(texts, key=len)):
+        kept[text] = shortened(text, max(room // (len(texts) - done) - 2, _SHORTEST_PART))
+        room -= len(kept[text]) + 2
+    return shortened("; ".join(kept[text] for text in texts))
 
 
 @dataclass(frozen=True)

@@ -17,6 +17,8 @@ class Row(NamedTuple):
     at: float
     since: str
     why_since: str
+    earlier: bool = False               # it was so already when this host learned of it
+    why_earlier: bool = False
 
 
 class Since:
@@ -27,7 +29,8 @@ class Since:
         self._groups: Mapping[str, GroupEntry] = {}
         self._rows: Dict[str, Row] = _read(path)
 
-    def follow(self, now: float, groups: Mapping[str, GroupEntry]) -> None:
+    def follow(self, now: float, groups: Mapping[str, GroupEntry], late: bool = False) -> None:
+        """`late`: this host was not there when it came about."""
         if groups is self._groups:
             return
         before, self._groups = self._groups, groups
@@ -37,10 +40,10 @@ class Since:
             if entry is before.get(name):
                 rows[name] = self._rows[name]
                 continue
-            new = Row(f"{entry.state} {entry.owner} {entry.epoch}", entry.why, now, clock, clock)
+            new = Row(f"{entry.state} {entry.owner} {entry.epoch}", entry.why, now, clock, clock, late, late)
             was = self._rows.get(name, new)
             rows[name] = new if was.state != new.state else was if was.why == new.why \
-                else was._replace(why=new.why, why_since=clock)
+                else was._replace(why=new.why, why_since=clock, why_earlier=late)
         if rows != self._rows:
             self._rows = rows
             self._keep()
@@ -59,7 +62,8 @@ class Since:
         row = self._rows.get(group)
         if row is None:
             return {"since_s": None, "since": None, "why_since": None}
-        return {"since_s": round(now - row.at, 1), "since": row.since, "why_since": row.why_since}
+        return {"since_s": round(now - row.at, 1), "since": row.since, "why_since": row.why_since,
+                **{key: True for key in ("earlier", "why_earlier") if getattr(row, key)}}
 
 
 def _read(path: str) -> Dict[str, Row]:
@@ -67,7 +71,7 @@ def _read(path: str) -> Dict[str, Row]:
     try:
         with open(path, encoding="utf-8") as file:
             kept: Dict[str, List[Any]] = json.load(file)
-        return {name: Row(str(state), str(why), float(at), str(since), str(why_since))
-                for name, (state, why, at, since, why_since) in kept.items()}
+        return {name: Row(str(state), str(why), float(at), str(since), str(why_since), *map(bool, earlier))
+                for name, (state, why, at, since, why_since, *earlier) in kept.items()}
     except (OSError, ValueError, TypeError, AttributeError):
         return {}

@@ -3,6 +3,7 @@ from pathlib import Path
 
 import pytest
 
+from sundog.cli.parts.show import group_rows
 from sundog.core.ledger.ledger import GroupEntry
 from sundog.daemon.answers import since
 from sundog.daemon.answers.since import Since
@@ -41,3 +42,17 @@ def test_a_file_that_cannot_be_written_costs_nothing_else(tmp_path: Path) -> Non
     told = Since(str(tmp_path / "nowhere" / "since"))
     told.follow(10, {"web": ONLINE})
     assert told.told(11, "web")["since_s"] == 1
+
+
+def test_what_was_so_before_this_host_joined_is_not_given_the_time_of_that(tmp_path: Path) -> None:
+    Since(str(tmp_path / "since")).follow(10, {"web": ONLINE}, late=True)
+    told = Since(str(tmp_path / "since"))
+
+    def shown() -> str:
+        entry = {"state": "online", "owner": "n1", "why": "chosen", **told.told(94, "web")}
+        return " ".join(group_rows({"groups": {"web": entry}})[0])
+    assert ">84 s" in shown() and "chosen (before " in shown()
+    told.follow(20, {"web": GroupEntry("online", "n1", 4, why="db does not answer")})
+    assert ">84 s" in shown() and "before" not in shown()
+    told.follow(30, {"web": GroupEntry("online", "n2", 5)})
+    assert " 64 s" in shown()

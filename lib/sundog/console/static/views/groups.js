@@ -71,7 +71,7 @@ function detail(cluster, name) {
   return [
     card(name, groupButtons(cluster, name),
       h("dl.facts", fact(t("State"), state(groupState(cluster.status, group))), fact(t("Host"), hostOf(group) ?? "–"),
-        fact(t("Since"), clock(group.since)), fact(t("Reason"), said(group.why)),
+        fact(t("Since"), `${group.earlier ? "< " : ""}${clock(group.since)}`), fact(t("Reason"), said(group.why)),
         fact(t("Waits for"), said(String(group.waits_for ?? ""))), fact(t("Placement"), said(group.misplaced))),
       group.failures.map(({ node, reason }) => banner("warn", t("failed on {node}: {why}", { node, why: said(reason) })))),
     h("div.stack", maintenanceBanners(cluster, ({ what }) => what === "the cluster" || what.endsWith(`group ${name}`) || what.startsWith(`${name}.`))),
