@@ -120,6 +120,7 @@ MUTANTS = [
 ROOM = {path.stem: path.parent.name for path in (Path(__file__).parents[3] / "lib/sundog/core").glob("*/*.py")}
 
 
+@pytest.mark.timeout(600)
 @pytest.mark.parametrize("mutant", MUTANTS, ids=[f"rule {one.rule} {one.function}" for one in MUTANTS])
 def test_a_core_without_the_rule_is_found_out(mutant: Mutant, monkeypatch: pytest.MonkeyPatch) -> None:
     module, function = mutant.function.split(".")

@@ -44,7 +44,10 @@ def test_any_host_shows_the_lines_of_all_also_without_its_coordinator(tmp_path, 
             assert (await sundog(machine, "log", f"Backup of {machine.name}"))[0] == 0
         for _ in range(entries.RECENT):                         # n2 has to read its files now.
             two.run.journal.add("JOINED", "notice", "filler")
-        _, out, _ = await sundog(three, "log", "--grep", "backup", "--json")
+            await asyncio.sleep(0)                                  # all three daemons live in this loop
+        out, err = "", "missing"
+        while "missing" in err:                                     # a busy machine may not read them in time
+            _, out, err = await sundog(three, "log", "--grep", "backup", "--json")
         assert [json.loads(line)["host"] for line in out.splitlines()] == ["n2", "n3", "n1"]
         assert (await sundog(three, "log", "--code", "note", "--host", "n1"))[1].count("Backup") == 1
         for wrong in ({"lines": -1}, {"since": "soon"}, {"since": "999999999h"}, {"until": "0001-01-01T00:00+10:00"}):

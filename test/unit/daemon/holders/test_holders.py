@@ -49,7 +49,7 @@ def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(t
         def make(holder: Any) -> HolderWorker:
             kind = SlotDisk if hangs.is_set() else Hanging
             made = kind(holder.device, "shop", NODES, "n1", KEY)
-            return HolderWorker(loop, "n1", holder.name, "disk", made, 0.1, aliases, answers.put_nowait,
+            return HolderWorker(loop, "n1", holder.name, "disk", made, 2.0, aliases, answers.put_nowait,
                                 lambda *said: None)
 
         async def acknowledged(number: int) -> bool:
