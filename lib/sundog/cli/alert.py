@@ -4,7 +4,7 @@ from typing import Any, Dict, List, Optional
 
 import click
 
-from sundog.cli.parts import show
+from sundog.cli.parts import names, show
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.control.client import TEST_S, Control, NoDaemon
 from sundog.incident.read import DIRECTORY
@@ -49,7 +49,7 @@ def list_alerts(session: Session) -> None:
 
 @command.command("test", epilog=EXITS)
 @click.argument("alert", required=False)
-@click.option("--file", "-f", default=IN_FORCE, show_default=True, type=click.Path(),
+@click.option("--file", "-f", default=IN_FORCE, show_default=True, type=click.Path(), callback=names.exported_file,
               help="The configuration that has it, applied or not.")
 @json_option
 @pass_session

@@ -4,7 +4,7 @@ from typing import List, Optional, Tuple
 
 import click
 
-from sundog.cli.parts import changes, stamp
+from sundog.cli.parts import changes, names, stamp
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.config.install import DIRECTORY, install
 from sundog.config.model import Cluster
@@ -15,7 +15,7 @@ from sundog.solaris.log import harmless
 
 
 @click.command(epilog=EXITS)
-@click.argument("file", type=click.Path(), callback=changes.exported_file)
+@click.argument("file", type=click.Path(), callback=names.exported_file)
 @click.option("--into", default=DIRECTORY, show_default=True, metavar="DIRECTORY",
               help="Where to lay it down if no coordinator runs on this host.")
 @click.option("--base", type=click.IntRange(1), metavar="VERSION",

@@ -6,6 +6,7 @@ import click
 
 from sundog.cli.here.groups import refused
 from sundog.cli.here.lacks import objections
+from sundog.cli.parts import names
 from sundog.cli.parts.session import BAD, EXITS, Session, json_option, pass_session
 from sundog.config.load import Reading, examine_file
 from sundog.config.model import Cluster, ZooKeeperHolder
@@ -39,7 +40,7 @@ class Host(NamedTuple):
 
 
 @click.command(epilog=EXITS)
-@click.argument("file", type=click.Path(), required=False)
+@click.argument("file", type=click.Path(), required=False, callback=names.exported_file)
 @click.option("--here", is_flag=True, help="Look at this host as well: its system, key, name, links, devices.")
 @click.option("--explain", is_flag=True, help="Say also what is assumed, so that a group has no two owners.")
 @json_option
@@ -85,9 +86,10 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool) ->
 def looked_at(cluster: Optional[Cluster]) -> Host:
     """This host, as a node of `cluster`; as one that may run anything where there is none yet."""
     from sundog.cli.here import table
-    from sundog.resource import names
+    from sundog.resource import names as type_names
     from sundog.solaris.host import Host as ThisHost
-    types = names() if cluster is None else {one.type for group in cluster.groups.values() for one in group.resources}
+    types = type_names() if cluster is None else \
+        {one.type for group in cluster.groups.values() for one in group.resources}
     found = table.looked_at(ThisHost(), types)
     lacks = [str(one) for one in found if one.lacks]
     warnings = [str(one) for one in found if one.state != table.AS_ASSUMED and not one.lacks]

@@ -1,12 +1,12 @@
 """`sundog diff`: what applying a file would do to the running cluster."""
 import click
 
-from sundog.cli.parts import changes
+from sundog.cli.parts import changes, names
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 
 
 @click.command(epilog=EXITS)
-@click.argument("file", type=click.Path(), callback=changes.exported_file)
+@click.argument("file", type=click.Path(), callback=names.exported_file)
 @click.option("-u", "--unified", is_flag=True, help="Also show the lines that differ.")
 @changes.checking
 @json_option

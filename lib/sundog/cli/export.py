@@ -5,7 +5,7 @@ from typing import Dict, List, Mapping, Optional, Tuple
 
 import click
 
-from sundog.cli.parts import changes, show, stamp
+from sundog.cli.parts import changes, names, show, stamp
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.config.fields import BadValue
 from sundog.config.install import FILE, PRIVATE, place, write_whole
@@ -19,7 +19,8 @@ from sundog.resource import parameters
 @click.argument("directory", type=click.Path(file_okay=False), required=False)
 @click.option("--version", type=click.IntRange(1), help="An earlier configuration; see 'sundog rollback --list'.")
 @click.option("--overlay", type=click.Path(), metavar="FILE", help="Replace names and addresses as FILE says.")
-@click.option("--from", "origin", type=click.Path(), metavar="FILE", help="Read this file; no cluster is needed.")
+@click.option("--from", "origin", type=click.Path(), metavar="FILE", callback=names.exported_file,
+              help="Read this file; no cluster is needed.")
 @click.option("--force", is_flag=True, help="Overwrite files in DIRECTORY.")
 @json_option
 @pass_session

@@ -62,7 +62,7 @@ def list_monitors(session: Session, group: str) -> None:
 
 @command.command(epilog=EXITS)
 @click.argument("monitor", shell_complete=names.monitors)
-@click.option("--file", "-f", type=click.Path(),
+@click.option("--file", "-f", type=click.Path(), callback=names.exported_file,
               help=f"The configuration that has it, applied or not.  [default: {IN_FORCE}]")
 @click.option("--node", metavar="NODE", shell_complete=names.nodes,
               help="Ask from this host, by the configuration in force.")

@@ -5,7 +5,7 @@ from typing import Any, Dict, List, Mapping, Optional, Sequence
 import click
 
 from sundog.cli.check import IN_FORCE
-from sundog.cli.parts import changes, show
+from sundog.cli.parts import changes, names, show
 from sundog.cli.parts.durations import seconds
 from sundog.cli.parts.previews import about
 from sundog.cli.parts.progress import Progress
@@ -21,7 +21,7 @@ _ANSWER_S = 180.0
 
 
 @click.command(epilog=EXITS)
-@click.argument("file", type=click.Path(), required=False)
+@click.argument("file", type=click.Path(), required=False, callback=names.exported_file)
 @click.option("--faults", type=click.IntRange(1), default=2000, show_default=True, help="How many faults to try.")
 @click.option("--for", "within_s", default=f"{_WITHIN_S // 60}m", metavar="DURATION", callback=seconds,
               show_default=True, help="Stop after this time, and report what was found.")

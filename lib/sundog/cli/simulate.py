@@ -21,7 +21,7 @@ Exit status: 0 every group would run; 1 a group would be without a home;
 @click.command(epilog=_EXITS)
 @click.option("--fail", multiple=True, metavar="NAME", shell_complete=names.nodes,
               help="A host, a link, a vote holder, or one host's path as HOST:LINK. May be repeated.")
-@click.option("--config", type=click.Path(), metavar="FILE",
+@click.option("--config", type=click.Path(), metavar="FILE", callback=names.exported_file,
               help="Use a new cluster with this configuration instead of the running one.")
 @json_option
 @pass_session

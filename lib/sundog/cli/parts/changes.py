@@ -1,5 +1,4 @@
 """What `diff`, `apply` and `rollback` share: showing a change, asking the operator, and putting it in force."""
-import os
 import sys
 import time
 from dataclasses import replace
@@ -33,11 +32,6 @@ def checking(handler: Callable[..., Any]) -> Callable[..., Any]:
 def confirming(handler: Callable[..., Any]) -> Callable[..., Any]:
     return click.option("--yes", is_flag=True,
                         help="Do not ask; interrupt the groups that need it, and take nodes out.")(handler)
-
-
-def exported_file(context: click.Context, argument: click.Parameter, path: str) -> str:
-    """The directory that 'sundog export' wrote stands for its cluster.yaml."""
-    return os.path.join(path, "cluster.yaml") if path and os.path.isdir(path) else path
 
 
 def from_file(session: Session, file: str) -> Tuple[Cluster, Optional[int]]:

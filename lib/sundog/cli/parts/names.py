@@ -1,5 +1,6 @@
-"""Names for the shell's completion, as the coordinator of this host knows them."""
-from typing import Any, Iterable, List, Mapping
+"""Names for the shell's completion, as the coordinator of this host knows them; and what a file's name stands for."""
+import os
+from typing import Any, Iterable, List, Mapping, Optional
 
 import click
 
@@ -29,6 +30,11 @@ def monitors(context: click.Context, parameter: click.Parameter, begun: str) -> 
 
 def files(context: click.Context, parameter: click.Parameter, begun: str) -> List[Any]:
     return click.Path().shell_complete(context, parameter, begun)
+
+
+def exported_file(context: click.Context, parameter: click.Parameter, path: Optional[str]) -> Optional[str]:
+    """The directory that 'sundog export' wrote stands for its cluster.yaml."""
+    return os.path.join(path, "cluster.yaml") if path and os.path.isdir(path) else path
 
 
 def _of_groups(status: Mapping[str, Any], kind: str) -> List[str]:
