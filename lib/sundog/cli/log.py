@@ -1,14 +1,17 @@
 """`sundog log`: what coordinators decided and saw, from their journals; and a line of the operator's own."""
+from contextlib import suppress
 from datetime import datetime
 from difflib import get_close_matches
-from typing import Optional, Sequence
+from typing import Collection, Dict, Iterator, Optional, Sequence, Set, Tuple
 
 import click
 
 from sundog.cli.parts import journals, names, show
+from sundog.cli.parts.overview import named
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session, until_interrupted
 from sundog.codes import CODES
 from sundog.config.fields import BadValue
+from sundog.errors import SundogError
 from sundog.incident import entries
 from sundog.incident.entries import SEVERITIES, Choice
 from sundog.language import local as local_words
@@ -87,8 +90,36 @@ def command(session: Session, lines: Optional[int], follow: bool, advice: bool, 
             session.say(show.entry(entry) + to_do, entry)
         if not told and choice and not session.json:
             click.echo("sundog: no line of the journal fits", err=True)
-            for code in (code for code in choice.codes if code not in CODES):
-                meant = "".join(f"; did you mean {one}?" for one in get_close_matches(code, list(CODES), 1))
-                click.echo(f"sundog: there is no code {code!r}{meant}", err=True)
+            for hint in mistyped(session, choice, files):
+                click.echo(f"sundog: {show.printable(hint)}", err=True)
         if told == lines and cut_unasked and choice and not session.json:
             click.echo(f"sundog: these are the last {told} lines that fit; -n and --until reach earlier ones", err=True)
+
+
+def mistyped(session: Session, choice: Choice, files: Sequence[str]) -> Iterator[str]:
+    """A line for each word of the choice that names nothing."""
+    yield from (f"there is no code {code!r}{meant(code, CODES)}" for code in choice.codes if code not in CODES)
+    asked = dict.fromkeys([*(("group", name) for name in choice.groups),
+                           *(("node", name) for name in (*choice.nodes, *choice.hosts))])
+    lacks, known = known_names(session, files) if asked else ("", {})
+    for kind, name in asked:
+        if known.get(kind) and name not in known[kind]:
+            yield f"{lacks} {kind} {name!r}" + (meant(name, known[kind]) or f"; it has {named(sorted(known[kind]))}")
+
+
+def meant(word: str, known: Collection[str]) -> str:
+    return "".join(f"; did you mean {one}?" for one in get_close_matches(word, list(known), 1))
+
+
+def known_names(session: Session, files: Sequence[str]) -> Tuple[str, Dict[str, Set[str]]]:
+    """How a sentence begins that denies a name, and the names by kind: the coordinator's, or else the journal's."""
+    if not files:
+        with suppress(SundogError):
+            status = session.control.status()
+            return "the cluster has no", {"group": set(status["groups"]), "node": set(status["nodes"])}
+    try:
+        found = entries.merged(map(entries.read, files)) if files else entries.here()
+    except SundogError:
+        return "", {}
+    return "the journal has no", {kind: {str(one[key]) for one in found for key in keys if one.get(key)}
+                                  for kind, keys in (("group", ("group",)), ("node", ("node", "host")))}

@@ -54,7 +54,22 @@ def test_lines_are_chosen_from_the_whole_journal(journal, sundog, words, expecte
 
 
 def test_where_no_line_fits_that_is_said(journal, sundog):    # noqa: F811
-    assert sundog("log", "--group", "wbe") == (0, "", "sundog: no line of the journal fits\n")
+    assert sundog("log", "--group", "web", "--code", "JOINED") == (0, "", "sundog: no line of the journal fits\n")
+
+
+@pytest.mark.parametrize(("option", "name", "hint"), [
+    ("--group", "wbe", "group 'wbe'; did you mean web?"), ("--node", "n9", "node 'n9'; it has n1, n2"),
+    ("--host", "n22", "node 'n22'; did you mean n2?")])
+def test_a_mistyped_name_gets_a_hint_from_the_journal(journal, sundog, option, name, hint):    # noqa: F811
+    assert sundog("log", option, name) == (
+        0, "", f"sundog: no line of the journal fits\nsundog: the journal has no {hint}\n")
+
+
+def test_a_mistyped_name_gets_a_hint_from_the_coordinator(journal, coordinator, sundog):    # noqa: F811
+    code, _, err = sundog("log", "--group", "wbe", "--node", "n3", "--host", "n9")
+    assert code == 0 and err.splitlines()[-2:] == ["sundog: the cluster has no group 'wbe'; did you mean web?",
+                                                   "sundog: the cluster has no node 'n9'; it has n1, n2, n3"]
+    assert "the journal has no group 'wbe'" in sundog("log", "--file", str(journal), "--group", "wbe")[2]
 
 
 @pytest.mark.parametrize(("word", "time"), [
