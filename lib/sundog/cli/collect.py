@@ -4,16 +4,20 @@ import glob
 import io
 import os
 import platform
+import re
 import tarfile
 import tempfile
 import time
-from typing import Any, Callable, Dict, List, Tuple
+from dataclasses import fields, is_dataclass
+from typing import Any, Callable, Dict, Iterator, List, Mapping, Tuple
 
 import click
 
 from sundog.cli.parts import hidden, show
 from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import EXITS, Failed, Session, as_json, json_option, pass_session
+from sundog.config.fields import Address, Field, PoolName, ZoneName
+from sundog.config.model import Monitor
 from sundog.errors import SundogError
 from sundog.solaris.run import run as run_command
 
@@ -27,12 +31,19 @@ COMMANDS = (
     ("pools", "/usr/sbin/zpool", "status", "-x"), ("network", "/usr/sbin/ipadm", "show-addr"),
     ("network", "/usr/sbin/dladm", "show-link"), ("zones", "/usr/sbin/zoneadm", "list", "-cv"))
 
+#: The lines of 'zpool list' and 'zoneadm list -cv' that name one: a host may have some that no group has.
+LISTED = {"pool": ("pools.txt", r"^([A-Za-z]\S*) +(?:[\d.,]+[BKMGTPE]?|-) "),
+          "zone": ("zones.txt", r"^ *(?:\d+|-) +(\S+) +[a-z_]+ +/")}
+#: In JSON an address may follow an escaped line break.
+MAIL = r"(?:(?<=\\[nt])|(?<![\w.+\\-]))[\w.+-]+@(?:[A-Za-z0-9-]+\.)+[A-Za-z]{2,}\b"
+
 Part = Tuple[str, Callable[[], str]]
 
 
 @click.command(epilog=EXITS)
 @click.option("--output", default="", metavar="FILE", help="Without it, sundog-HOST-DATE.tar.gz in this folder.")
-@click.option("--anonymous", is_flag=True, help="Put stand-ins in the place of hosts' and groups' names and addresses.")
+@click.option("--anonymous", is_flag=True, help="Put stand-ins in the place of addresses, mail addresses, and names of "
+              "hosts, groups, pools and zones.")
 @json_option
 @pass_session
 def command(session: Session, output: str, anonymous: bool) -> None:
@@ -81,7 +92,7 @@ def gathered(session: Session, anonymous: bool) -> Tuple[str, Dict[str, str], Di
                 missing[part] = str(error)
                 had[part] = had.get(part, "") + f"not to be had: {error}\n"
         progress.step("takes secrets out")
-        clean = cleaner(anonymous, host)
+        clean = cleaner(anonymous, host, had)
         return name, {clean(part) if part.startswith("log/") else part: clean(text)
                       for part, text in had.items()}, missing
 
@@ -143,7 +154,8 @@ def answer(argv: List[str]) -> str:
     return f"# {' '.join(argv)}{how}\n{done.out}{done.err}\n"
 
 
-def cleaner(anonymous: bool, host: str) -> Callable[[str], str]:
+def cleaner(anonymous: bool, host: str, had: Mapping[str, str] = {}) -> Callable[[str], str]:
+    """`had`: the parts of the archive."""
     path = os.path.join(ETC, "cluster.yaml")
     try:
         source = content(path)
@@ -166,7 +178,42 @@ def cleaner(anonymous: bool, host: str) -> Callable[[str], str]:
     standins.learn("group", [log.rpartition(":")[2].partition(".")[0]
                              for log in sorted(glob.glob(f"{LOGS}/*sundog-group:*.log"))])
     standins.learn("domain", [os.uname().nodename.partition(".")[2], cluster.name if cluster else ""])
-    return lambda text: standins.text(hidden.without(text, secrets))
+    named = list(private_names(cluster))
+    named += [(kind, name) for kind, (part, line) in LISTED.items()
+              for name in re.findall(line, had.get(part, ""), re.MULTILINE)]
+    for kind, name in named:
+        standins.learn(kind, [name])
+    configured = sorted((name for kind, name in named if kind == "mail"), key=len, reverse=True)
+    mail = re.compile("|".join([MAIL, *map(re.escape, configured)]))
+    return lambda text: standins.text(mail.sub(lambda found: standins.of("mail", found[0]),
+                                               hidden.without(text, secrets)))
+
+
+def private_names(value: Any) -> Iterator[Tuple[str, str]]:
+    """Kind and name of what tells whose configuration it is, in all of `value`: by the kinds of its words."""
+    if isinstance(value, Field):
+        yield from _of_word(value)
+    elif isinstance(value, (tuple, Mapping)):
+        for one in value.values() if isinstance(value, Mapping) else value:
+            yield from private_names(one)
+    elif is_dataclass(value):
+        yield from private_names(tuple(getattr(value, one.name) for one in fields(value)))
+        if isinstance(value, Monitor):
+            yield "zone", value.zone
+
+
+def _of_word(word: Field) -> Iterator[Tuple[str, str]]:
+    from sundog.monitor.parts.host import Pool
+    from sundog.monitor.parts.words import Host
+    yield from ((kind, name) for kind, name in word.beneath if kind == "pool")
+    if isinstance(word, (PoolName, Pool)):
+        yield "pool", word
+    elif isinstance(word, ZoneName):
+        yield "zone", word
+    elif word.exclusive == "name" or isinstance(word, Host) and Address.objection(word):
+        yield "host", word
+    elif re.fullmatch(r"[^\s@:]+@[\w.-]+", word):
+        yield "mail", word
 
 
 def write(path: str, folder: str, texts: Dict[str, str]) -> None:

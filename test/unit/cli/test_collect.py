@@ -112,3 +112,27 @@ def test_an_anonymous_archive_names_no_group_or_is_not_made(host, sundog):    # 
     (host / "ETC/cluster.yaml").write_text(TWO + "wrong: [")
     code, _, err = sundog("collect", "--output", "y.tar.gz", "--anonymous")
     assert code == 1 and "the names to replace are not known" in err and not (host / "y.tar.gz").exists()
+
+
+def test_an_anonymous_archive_names_no_pool_zone_or_mail_address(host):
+    (host / "ETC/web1.cfg").write_text("create -b\nset zonepath=/tank/web1\nset autoboot=false\n")
+    (host / "ETC/cluster.yaml").write_text(TWO + """\
+quorum: {holders: {w1: {type: witness, address: 10.9.0.9}}}
+groups:
+  web:
+    nodes: [n1, n2]
+    resources:
+      data: {type: zpool, pool: tank}
+      box: {type: zone, zone: web1, config: web1.cfg, needs: [data]}
+monitors:
+  room: {type: pool, pool: backup}
+alerts:
+  ops: {type: mail, to: [ann@firm.example, bob@relay], server: smtp.firm.example}
+""")
+    had = {"pools.txt": "NAME     SIZE  ALLOC\nrpool   19.5G  2G\nscratch  9.5G  1G\n",
+           "zones.txt": "  ID NAME    STATUS  PATH\n   0 global  running /\n   - lonely  installed /zones/lonely\n"}
+    clean = collect.cleaner(True, "n1", had)
+    told = clean("".join([(host / "ETC/cluster.yaml").read_text(), *had.values(), "tank/web1 is full"]))
+    assert not [one for one in ("tank", "web1", "backup", "ann", "bob", "firm", "scratch", "lonely") if one in told]
+    assert "type: zpool, pool: pool-1" in told and "rpool" in told and "global" in told
+    assert json.loads(clean(json.dumps("refused:\neve@else.example, entire@11.4"))) == "refused:\nmail-3, entire@11.4"
