@@ -7,8 +7,9 @@ import click
 from sundog.cli.parts import show
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
 from sundog.errors import ConfigProblem
-from sundog.incident import queries
+from sundog.incident import queries, words
 from sundog.incident.read import DIRECTORY
+from sundog.language import local
 
 HEAD = ("ID", "BEGAN", "LASTED", "WHAT", "CAUSE")
 from_directory = click.option("--directory", default=DIRECTORY, show_default=True, metavar="PATH",
@@ -62,7 +63,8 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
     found = _found(session, directory, 1, incident or "")
     if not found:
         raise ConfigProblem("there has been no incident", "'sundog log' has what the coordinators did")
-    session.say(f"{found[0]['headline']}\n\n{found[0]['text']}".rstrip(), {"ok": True, "incident": found[0]})
+    one = found[0]
+    session.say(f"{one['headline']}\n\n{words.told(one, local)}".rstrip(), {"ok": True, "incident": one})
 
 
 def _found(session: Session, directory: str, lines: int, wanted: str = "") -> List[Dict[str, Any]]:

@@ -1,8 +1,10 @@
 """What an operator is told of an incident: the answer first, then the cause, and what to do. Pure."""
+import re
 from datetime import datetime
-from typing import Any, Dict, FrozenSet, Iterator, List, Tuple
+from typing import Any, Callable, Dict, FrozenSet, Iterator, List, Mapping, Tuple
 
 from sundog.codes import CODES
+from sundog.core.group.recovery import monitor_of, resource_of
 from sundog.incident.story import (
     BLOCKED,
     DOWN,
@@ -24,6 +26,9 @@ _NAMED, _LINES = 4, 40
 _HOW = {STARTING: "starts on {node}", STOPPING: "stops on {node}", DOWN: "is down",
         NOWHERE: "is down: no host can run it", WAITS: "is down until {node} is known to be off",
         BLOCKED: "does not stop on {node}", ILL: "is ill on {node}", OFF: "is off, as was asked"}
+#: In the text of an entry: a group has left a node for a failure; it, or one of its resources, is ill where it is.
+_LEFT = re.compile(r"[^:]*: (?:failed|ill) on (?P<node>[^\s:]+): (?P<reason>.*)")
+_AILS = re.compile(r"(?:(?P<resource>\S+) of )?group \S+ is ill on (?P<node>[^\s:]+): (?P<reason>.*)")
 _WORST_FIRST = (NOWHERE, DOWN, WAITS, BLOCKED, ILL, STARTING, STOPPING, SERVES, OFF)
 
 
@@ -80,15 +85,21 @@ def headline(incident: Incident) -> str:
 
 def text(incident: Incident) -> str:
     """The whole of it, but for the headline."""
-    lines = [f"{incident.leaderless} hears no leader: what ran there has stopped. Before that:"] \
-        if incident.leaderless else []
-    lines += [f"{one.group} {_fared(one)}, {_away(one)}" + (f": {one.why}" if one.why and one.state != SERVES else "")
-             for one in incident.groups]
-    lines += [f"{one.node} was lost at {clock(one.since)}"
-              + (f", and is back since {clock(one.back)}" if one.back else "") for one in incident.nodes]
-    lines += ["", f"Cause: {incident.cause}"]
-    lines += [f"To do: {one}" for one in todo(incident)]
-    entries = [f"{clock(str(one['time']))}  {one['code']:<16}  {one['text']}" for one in incident.entries[-_LINES:]]
+    return told(as_json(incident), str)
+
+
+def told(plain: Mapping[str, Any], worded: Callable[[str], str]) -> str:
+    """The same of what `as_json` gives. `worded` translates, and gets each phrase alone, as a catalogue has them."""
+    lines = [worded(f"{plain['leaderless']} hears no leader: what ran there has stopped. Before that:")] \
+        if plain["leaderless"] else []
+    lines += [f"{worded(f'{one.group} {_fared(one)}')}, {worded(_away(one))}"
+              + (f": {worded(one.why)}" if one.why and one.state != SERVES else "")
+              for one in (Fared(**group) for group in plain["groups"])]
+    lines += [worded(f"{one['node']} was lost at {clock(one['since'])}"
+                     + (f", and is back since {clock(one['back'])}" if one["back"] else "")) for one in plain["nodes"]]
+    lines += ["", f"{worded('Cause')}: {worded(plain['cause'])}"]
+    lines += [f"{worded('To do')}: {worded(one)}" for one in plain["todo"]]
+    entries = [f"{clock(str(one['time']))}  {one['code']:<16}  {one['text']}" for one in plain["entries"][-_LINES:]]
     return "\n".join([*lines, "", *entries]).lstrip()
 
 
@@ -109,11 +120,34 @@ def _todo(incident: Incident) -> Iterator[str]:
         elif one.state == WAITS:
             yield f"see that {one.node} is off, then say so: 'sundog fence confirm {one.node}'"
         elif one.state not in (SERVES, OFF, STARTING, STOPPING):
-            yield _remedy(one.code).replace("GROUP", one.group)
+            yield from _ailing(incident, one)
     if any(not one.back for one in incident.nodes) and not incident.asked:
         yield _remedy("NODE-DOWN")
-    if incident.cause.startswith(("failed on ", "ill on ")):
-        yield f"on {incident.cause.split()[2].rstrip(':')}: {_remedy('GROUP-FAILED')}"
+    for entry in incident.entries:
+        left = _LEFT.match(str(entry["text"]))
+        if left and entry.get("group"):
+            yield _look(str(entry["group"]), left["node"], left["reason"])
+
+
+def _ailing(incident: Incident, one: Fared) -> Iterator[str]:
+    """Of a group that does not serve. A code's own remedy knows no FMRI, and no monitor."""
+    said = [_AILS.match(str(entry["text"])) for entry in incident.entries if entry.get("group") == one.group]
+    ails = next(filter(None, reversed(said)), None) if one.state == ILL else None
+    if not ails or not ails["resource"] or one.code == "GROUP-ILL":
+        yield _remedy(one.code).replace("GROUP", one.group)
+    if ails:
+        yield _look(one.group, ails["node"], ": ".join(filter(None, (ails["resource"], ails["reason"]))))
+
+
+def _look(group: str, node: str, reason: str) -> str:
+    """Where more is to be learned of a failure. What a monitor has found is in no log of SMF."""
+    resource = resource_of(reason)
+    monitor = monitor_of(reason.partition(": ")[2] if resource else reason)
+    if monitor:
+        return (f"ask the monitor again: 'sundog monitor test {group}.{monitor} --node {node}'; "
+                f"see its earlier answers: 'sundog monitor answers {group}.{monitor}'")
+    instances = f"svc:/system/sundog/resource/*:{group}.{resource or '*'}"
+    return f"on {node}, read the log that this names: 'svcs -L \"{instances}\"'"
 
 
 def _remedy(code: str) -> str:

@@ -98,7 +98,7 @@ def test_trouble_soon_after_trouble_belongs_to_it_and_later_trouble_does_not() -
     soon, later = incidents([*falls(0), *falls(30), *falls(200)], BEGAN + 300)
     assert (soon.groups[0].away_s, later.groups[0].away_s, soon.id, later.id) == (10, 5, "100", "300")
     assert words.headline(later) == "db serves again on n1" and words.kinds(later) == {"well"}
-    assert words.todo(later)[0].startswith("on n1: read the log of the resource")
+    assert words.todo(later)[0].startswith("on n1, read the log that this names")
 
 
 def test_an_ill_group_that_stays_is_open_until_it_is_well() -> None:

@@ -1,0 +1,65 @@
+"""What an incident advises can be typed as it stands, and is told in the reader's language."""
+import json
+import re
+
+import pytest
+
+from sundog.cli.main import run
+from sundog.core.group.recovery import by_monitor
+from sundog.core.ledger import whys
+from sundog.incident import story, words
+from sundog.incident.read import FILE
+from sundog.language import translated
+from unit.alert.test_incident import BEGAN, db, entry, lost
+
+BY_MONITOR = f"sql: {by_monitor('page', 'refused')}"
+ASK = ("ask the monitor again: 'sundog monitor test db.page --node n3'; "
+       "see its earlier answers: 'sundog monitor answers db.page'")
+LOG = """on n3, read the log that this names: 'svcs -L "svc:/system/sundog/resource/*:db.%s"'"""
+
+
+def moved(why):
+    return [db(0, "MOVE", "n3", why, was="n3"), db(2, "GROUP-ONLINE", "n1", why)]
+
+
+def ill(reason):
+    return [entry(0, "RESOURCE-ILL", "n3", f"sql of group db is ill on n3: {reason}", group="db", was="n3", own=True)]
+
+
+def todo(lines):
+    return words.todo(story.incidents(lines, BEGAN + 10)[0])
+
+
+@pytest.mark.parametrize(("lines", "advice"), [
+    (moved(whys.ill("n3", BY_MONITOR)), ASK), (moved("failed on n3: sql: exit 1"), LOG % "sql"),
+    (moved("failed on n3: it took too long"), LOG % "*"), (ill(by_monitor("page", "refused")), ASK),
+    (ill("no process"), LOG % "sql"), (ill(by_monitor("page", "refused")) + moved(whys.ill("n3", BY_MONITOR)), ASK)])
+def test_the_advice_names_the_monitor_or_the_instance(lines, advice):
+    assert todo(lines) == [advice]
+
+
+def test_a_group_that_stays_ill_by_a_monitor_names_it_too():
+    why = whys.stays_ill("n3", BY_MONITOR, "no other node")
+    assert todo([entry(0, "GROUP-ILL", "n3", f"group db is {why}", group="db")])[1:] == [ASK]
+
+
+@pytest.mark.parametrize("lines", [
+    moved(whys.ill("n3", BY_MONITOR)), moved("failed on n3: sql: exit 1"), [lost(0)],
+    [db(0, "OFFLINE", "n3", f"{whys.NOWHERE}x", was="n3")], [entry(0, "NO-LEADER", "n3", "x")],
+    [entry(0, "HOST-MONITOR-BAD", "n3", "disk: full")],
+    *([db(0, code, "n3", "x", was="n3")] for code in ("OFFLINE", "SUSPENDED-DOWN", "WAITS-FOR-FENCE", "BLOCKED",
+                                                       "GROUP-ILL", "RESTARTING"))])
+def test_every_advice_is_a_sentence_of_the_catalogue(lines):
+    """The console translates each as a whole."""
+    assert todo(lines)
+    for clause in (clause for one in todo(lines) for clause in translated(one, "ja").split("; ")):
+        assert not clause.isascii(), clause
+
+
+def test_an_incident_is_shown_in_japanese(tmp_path, monkeypatch, capsys):
+    lines = [*moved(whys.ill("n3", BY_MONITOR)), lost(3, "n2")]
+    (tmp_path / FILE).write_text("".join(json.dumps(one) + "\n" for one in lines))
+    monkeypatch.setenv("LC_ALL", "ja_JP.UTF-8")
+    assert run(["incident", "show", "--directory", str(tmp_path)]) == 0
+    story_told = capsys.readouterr().out.rpartition("\n\n")[0]
+    assert set(re.findall("[A-Za-z]{3,}", re.sub("'.*?'", "", story_told))) == {"sql", "page", "refused"}
