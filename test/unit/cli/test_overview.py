@@ -3,6 +3,7 @@ import re
 
 from sundog.cli.parts.overview import overview
 from sundog.cli.parts.show import Page
+from sundog.core.ledger import whys
 from unit.coordinator import group, status
 
 TERMINAL = Page(80, 24)
@@ -84,3 +85,12 @@ def test_each_hosts_version_is_shown():
     for name, version in (("n1", "0.2.0"), ("n2", "0.2.0"), ("n3", None)):
         told["nodes"][name] = {**told["nodes"][name], "version": version}
     assert "version 0.2.0 on n1, n2; unknown on n3" in overview(told, {}, Page())
+
+
+def test_a_group_that_stays_ill_is_wrong_on_every_host():
+    why = whys.stays_ill("n1", "db: no answer", "no other node")
+    told = forty(shop7=group(why=why), shop8=group(why=whys.ill("n3", "db: it has moved for that")),
+                 shop9=group(monitors={"page": {"state": "bad", "said": "refused"}}))
+    lines = bare(overview(told, {}, TERMINAL))
+    assert lines[2:5] == ["WRONG", f"  shop7: {why}", "  shop9: page says: refused"]
+    assert lines[-1].startswith("38 more groups are online and well")

@@ -12,10 +12,16 @@ Alone = Mapping[str, str]
 #: Lines of a terminal that are not the answer's: the command, and the next prompt.
 TAKEN = 3
 MOST_NAMES = 6
+#: As whys.stays_ill writes it; the status does without the time that importing the ledger takes.
+STAYS_ILL = "; stays: "
 
 
-def overview(status: Status, alone: Alone, on: Page, every: bool = False, remote: bool = False) -> str:
-    """`every`: a line for each group, even where a terminal has no room for that. `remote`: of another host."""
+def overview(status: Status, alone: Alone, on: Page, every: bool = False, remote: bool = False,
+             more: Sequence[str] = ()) -> str:
+    """`every`: a line for each group, even where a terminal has no room for that. `remote`: of another host.
+
+    `more`: what is wrong besides, and not in the status.
+    """
     lease = status.get("lease_s")
     first = (f"cluster {status['cluster']}, configuration {status.get('config_version')}, "
              f"ledger {status.get('version')}; leader {status.get('leader') or 'none'}; "
@@ -24,7 +30,7 @@ def overview(status: Status, alone: Alone, on: Page, every: bool = False, remote
     if status.get("mode") == "single":
         first, alone = f"single host {status['node']}, configuration {status.get('config_version')}", {}
     lines = [line for text in (first, status.get("waits")) if text for line in show.wrapped(local(text), on.width)]
-    lines += section("WRONG", wrong(status, alone), on, "red")
+    lines += section("WRONG", [*wrong(status, alone), *more], on, "red")
     lines += section("MAINTENANCE", [*maintenance(status), *detached(status)], on, "yellow")
     moving = [show.under_way(name, group) for name, group in status["groups"].items()]
     lines += section("UNDER WAY", [line for line in moving if line], on, "yellow")
@@ -101,7 +107,7 @@ def groups(status: Status, on: Page, room: int) -> List[str]:
 
 
 def well(group: Mapping[str, Any]) -> bool:
-    return bool(group["state"] == "online" and not group.get("doing") and not show.odd(group))
+    return bool(group["state"] == "online" and not group.get("doing") and not trouble(group))
 
 
 def wrong(status: Status, alone: Alone) -> List[str]:
@@ -153,7 +159,9 @@ def trouble(group: Mapping[str, Any]) -> str:
     said = list(show.odd(group).values()) if group["state"] == "online" and not group.get("doing") else []
     said += [f"{name} says: {one['said']}" for name, one in (group.get("monitors") or {}).items()
              if one["state"] == "bad"]
-    return ", ".join(said)
+    # Only the owner has the findings; other hosts learn of an ill group from the ledger's reason.
+    stays_ill = group["state"] == "online" and STAYS_ILL in (group.get("why") or "")
+    return ", ".join(said) or (show.reason(group) if stays_ill else "")
 
 
 def together(said: Iterable[Tuple[str, str]]) -> List[str]:
