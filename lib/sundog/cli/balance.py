@@ -10,6 +10,7 @@ from sundog.cli.parts import show
 from sundog.cli.parts.durations import seconds
 from sundog.cli.parts.loads import load
 from sundog.cli.parts.overview import set_aside
+from sundog.cli.parts.previews import warn
 from sundog.cli.parts.session import EXITS, Failed, Session, json_option, pass_session
 from sundog.cli.parts.wait import Aim
 
@@ -39,6 +40,7 @@ def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
     session.facts["done"] = done
     if not session.json:
         session.say(text(planned), None)
+    warn(session, [name for move in planned["moves"] for name in party(move)])
     asks = not session.json and sys.stdin.isatty()
     if not planned["moves"]:
         notes = [f"note: {line}" for line in set_aside(session.control.status())]

@@ -8,7 +8,7 @@ import click
 from sundog.cli.parts import maintenance, names
 from sundog.cli.parts.durations import seconds
 from sundog.cli.parts.patterns import is_pattern, matching
-from sundog.cli.parts.previews import show_previews
+from sundog.cli.parts.previews import show_previews, warn
 from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.show import under_way
@@ -218,6 +218,8 @@ def operate(session: Session, request: str, words: Sequence[str], dry_run: bool,
     if dry_run:
         show_previews(session, aims)
     else:
+        if request != "online":
+            warn(session, [aim.group for aim in aims], request, node)
         with goes_on(f"what has been asked for ({request})"):
             carry_out_all(session, aims, timeout, anyway)
 
@@ -261,6 +263,8 @@ def begun(session: Session, aim: Aim, anyway: bool) -> End:
 def carry_out(session: Session, request: str, group: str, node: str, timeout: Optional[float],
               anyway: bool = False) -> None:
     """Ask for it, and wait for its end if there is a `timeout` (seconds). Raises Failed or TimedOut."""
+    if request != "online":
+        warn(session, [group], request, node)
     begin = time.monotonic()
     session.facts["group"] = group
     if timeout is None:

@@ -65,6 +65,16 @@ def judged(before: Judgement, how: str, look: Look, tries: int = 2) -> Judgement
     return Judgement(UNSURE, look.said, warning=look.warning, unsure=unsure, then=then)
 
 
+#: The commands know such a monitor by this beginning of its warning, also on a host of another version.
+NEVER_GOOD = "it has found nothing good since it was configured"
+
+
+def on_trial(look: Look, of_group: bool) -> Look:
+    """What counts of a look that is not good, by a new monitor that may itself be wrong."""
+    until = "moves nothing until the group next starts" if of_group else "does nothing until sundog-monitord restarts"
+    return look._replace(answer=UNSURE, warning=f"{NEVER_GOOD}, and {until}: {look.said}")
+
+
 class Slowest(NamedTuple):
     """The slowest answer, and when it came. It counts for a day."""
     since: float = 0.0

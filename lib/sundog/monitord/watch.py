@@ -24,6 +24,7 @@ from sundog.monitord.judge import (
     Slowest,
     judged,
     nearly_late,
+    on_trial,
     slowest,
 )
 from sundog.resource import trait
@@ -44,7 +45,6 @@ BLIND_S = 300.0
 #: After a start a monitor also asks between its turns, to time the first answer. This is the shortest pause.
 EARLY_S = 0.25
 LONGEST_TEXT = 500
-NEVER_GOOD = "it has found nothing good since it was configured, and moves nothing before it does"
 
 
 class Spec(NamedTuple):
@@ -102,7 +102,7 @@ class Item:
         self.known_until = float("-inf")
         self.took_s: Optional[float] = None     # its last look
         self.served = False             # since it was started
-        self.on_trial = False           # a monitor that came when all ran: it may itself be wrong until it finds good
+        self.on_trial = False           # a monitor that came in this run: it may itself be wrong until it finds good
         self.timeouts = 0               # long looks in a row that ran out of time
         self.blind = ""                 # the warning of a lasting "could not tell"
         self.told: Dict[str, Any] = {}
@@ -300,8 +300,8 @@ class Watch:
             item.bad_at, item.good_at = float("inf"), now
             if not item.served:
                 item.served, self._came_up[item.group, item.resource] = True, now - item.since
-        if look.answer == BAD and item.on_trial and not item.served:
-            look = look._replace(answer=UNSURE, warning=f"{NEVER_GOOD}: {look.said}")
+        if look.answer != GOOD and item.on_trial and not item.served:
+            look = on_trial(look, bool(item.group))
         elif look.answer == BAD and not item.served and now < item.since + self._settles_s(item, look):
             look = look._replace(answer=UNSURE, said=f"it has yet to come up: {look.said}")
         item.judgement = judged(before, order.how, look, item.spec.tries)

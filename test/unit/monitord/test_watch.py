@@ -313,3 +313,18 @@ def test_the_first_answer_after_a_start_does_not_wait_for_the_monitors_turn() ->
     asked = len(world.looks)
     world.pass_s(30)
     assert len(world.looks) == asked < 10
+
+
+@pytest.mark.parametrize("look", [Look(BAD, "refused"), Look(UNSURE, "no answer in time")])
+def test_a_new_monitor_that_is_never_good_says_that_it_counts_from_the_next_start(look: Look) -> None:
+    world = World(data=resource())
+    world.resources["page"], world.answers["page"] = resource("tcp", start_wait_s=1.0), look
+    world.seconds["page"] = Look(BAD, look.said)
+    world.line()
+    world.pass_s(100)
+    told = world.watch.groups["web"].items["page"].told
+    assert told["state"] == UNSURE and "moves nothing until the group next starts" in told["warning"]
+    world.run += 1
+    world.line()
+    world.pass_s(100)
+    assert world.last("page")[0] == BAD

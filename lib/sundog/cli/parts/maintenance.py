@@ -5,6 +5,7 @@ from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Set, 
 import click
 
 from sundog.cli.parts.durations import seconds
+from sundog.cli.parts.previews import warn
 from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.show import age
@@ -68,6 +69,7 @@ def put(session: Session, request: str, **words: Any) -> str:
 def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float | None") -> None:
     """Have it emptied, and wait for that if there is a `timeout` (seconds). Raises Failed or TimedOut."""
     there = {name for name, group in session.control.status()["groups"].items() if is_at(group, node)}
+    warn(session, there)
     text = put(session, "suspend", node=node, reason=reason, for_s=for_s)
     if timeout is None:
         session.say(text, {"ok": True, "text": text})

@@ -1,13 +1,20 @@
-"""What `--dry-run` of a group's move, start or stop, or of a drain, prints."""
-from typing import Any, Iterator, Mapping, Optional, Sequence
+"""What `--dry-run` of a group's move, start or stop, or of a drain, prints; and what is warned of before them."""
+from contextlib import suppress
+from typing import Any, Collection, Dict, Iterator, List, Mapping, Optional, Sequence, Set
 
 import click
 
 from sundog.cli.parts import show
 from sundog.cli.parts.session import FAILED, Session
 from sundog.cli.parts.wait import Aim
+from sundog.control.client import Control
+from sundog.errors import SundogError
+from sundog.language import local
+from sundog.monitord.judge import NEVER_GOOD
 
 _WITHIN_S = 120.0
+#: A warning is left out when it takes longer.
+_WARNING_S = 2.0
 
 
 def about(seconds: Optional[float]) -> str:
@@ -29,10 +36,46 @@ def show_drain(session: Session, node: str) -> None:
 def _show(session: Session, found: Sequence[Mapping[str, Any]]) -> None:
     """The exit status is 1 if a group would be refused or held up."""
     ok = not any(one["refusal"] or one["obstacles"] for first in found for one in (first, *first["others"]))
+    warn(session, _stopped(found))
     session.say("\n".join(line for one in found for line in lines(one)) or "no group runs there",
                 {"ok": ok, "groups": found})
     if not ok:
         raise click.exceptions.Exit(FAILED)
+
+
+def _stopped(found: Sequence[Mapping[str, Any]]) -> Set[str]:
+    return {one["group"] for first in found for one in (first, *first["others"])
+            if not one["refusal"] and one["from"] != one["to"]}
+
+
+def never_good(session: Session, status: Mapping[str, Any], here: bool = False) -> Dict[str, List[str]]:
+    """By group, a line for each monitor that counts only from its next start. `here`: no other host is asked."""
+    found: Dict[str, List[str]] = {}
+    if any(group["state"] == "online" and group.get("monitors") for group in status["groups"].values()):
+        with suppress(SundogError):
+            for one in Control(session.path, _WARNING_S).ask(op="monitors", here=here)["monitors"]:
+                if one["group"] and not one["frozen"] and one.get("warning", "").startswith(NEVER_GOOD):
+                    name = f"{one['group']}.{one['monitor']}"
+                    found.setdefault(one["group"], []).append(
+                        f"monitor {name} has never been good, and may restart and move {one['group']} after its next "
+                        f"start; try it: 'sundog monitor test {name} --node {one['node']}'; then correct it, or "
+                        f"'sundog monitor freeze {name}'")
+    return found
+
+
+def warn(session: Session, groups: Collection[str], request: str = "", node: str = "") -> None:
+    """Of such monitors, before the groups stop. With a `request`, also of groups that would stop with them."""
+    found: Dict[str, List[str]] = {}
+    stopped = set(groups)
+    with suppress(SundogError):         # the request itself tells what is wrong with the coordinator
+        control = Control(session.path, _WARNING_S)
+        found = never_good(session, control.status()) if groups else {}
+        if request and found.keys() - stopped:
+            stopped |= _stopped([control.ask(op="preview", group=group, node=node, request="move" if request == "move"
+                                             else "offline")["preview"] for group in groups])
+    for line in (line for group in found if group in stopped for line in found[group]):
+        session.close()
+        click.echo(f"{local('warning')}: {show.printable(local(line))}", err=True)
 
 
 def lines(preview: Mapping[str, Any]) -> Iterator[str]:
