@@ -125,19 +125,24 @@ class Watched:
                 self._runs += 1
                 old = Online(group, epoch, self._runs)
             self._online[group.name] = old._replace(group=group)
-            self._forget_monitors(group)
+            self._forget_unwatched(self._online[group.name])
         for changed in self._monitors:
             changed.set()
         self._expect()
 
-    def _forget_monitors(self, group: Group) -> None:
-        """What one has found that the configuration has no more makes nothing ill."""
-        names = named(group) - {name for one in group.monitors for name in one.members}
+    def _forget_unwatched(self, online: Online) -> None:
+        """What was found by a look that the configuration has no more makes nothing ill."""
+        group, track = online.group, self._execution.tracks[online.group.name]
+        for key in [key for key in self._found if key[0] == group.name and key[1] not in looked_at(group)]:
+            del self._found[key]
+        counted = looked_at(group) - {name for one in group.monitors for name in one.members}
+        # What SMF has given up is ill without a look, and the core keeps one illness for both.
+        given_up = {track.names.get(fmri) for fmri in track.in_maintenance()}
         for resource in group.resources:
             ill = self._ill.get((group.name, resource.name))
-            if ill is not None and ill.by not in names:
-                del self._ill[group.name, resource.name]
-                self._happen(ResourceWell(group.name, resource.name))
+            judges = {resource.name, *(one.name for one in group.monitors if one.resource == resource.name)}
+            if ill is not None and ill.by not in judges & counted and resource.name not in given_up:
+                self._judge(online, resource.name, ill.by)
 
     def _epoch(self, group: str) -> int:
         entry = self._ledger().groups.get(group)
@@ -226,7 +231,7 @@ class Watched:
         """False: it is of no use, as what it is about does not run here any more, or is being restarted."""
         online, track = self._online.get(group), self._execution.tracks.get(group)
         if online is None or online.run != run or track is None or track.phase != ACTIVE \
-                or name not in named(online.group):
+                or name not in looked_at(online.group):
             return False
         self._keep(online, name, found)
         self._combine(online)
@@ -312,9 +317,9 @@ class Watched:
         return {} if self._own is None else self._own.rows("" if self._monitors else NO_MONITOR)
 
 
-def named(group: Group) -> Set[str]:
-    """Its resources, and its monitors, which have other names."""
-    return {one.name for one in group.resources} | {one.name for one in group.monitors}
+def looked_at(group: Group) -> Set[str]:
+    """Its resources whose watch is on, and its monitors, which have other names."""
+    return {one.name for one in group.resources if one.watch.on} | {one.name for one in group.monitors}
 
 
 def stretched(groups: Plain, stretches: Mapping[str, Stretch]) -> Plain:

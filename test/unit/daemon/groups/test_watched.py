@@ -9,6 +9,7 @@ from sundog.config.load import examine
 from sundog.config.model import Cluster
 from sundog.core.ledger.events import Activated, Identified, ResourceIll, ResourceWell, Restarted, Tick
 from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.daemon.groups.findings import MAINTENANCE, ONLINE, Seen
 from sundog.daemon.groups.track import ACTIVATING, ACTIVE, IDLE, Track
 from sundog.daemon.groups.watched import Found, Watched
 from sundog.resource import parameters
@@ -209,6 +210,53 @@ def test_a_monitor_that_the_configuration_has_no_more_makes_nothing_ill(world: W
     world.phase(ACTIVE)
     world.found("page", "bad", "status 503")
     world.track.follow(replace(world.track.group, monitors=()))
+    world.phase(ACTIVE)
+    assert world.happened[1:] == [ResourceWell("web", "db")]
+
+
+def watch(world: World, name: str, on: bool) -> None:
+    group = world.track.group
+    world.track.follow(replace(group, resources=tuple(
+        replace(one, watch=replace(one.watch, on=on)) if one.name == name else one for one in group.resources)))
+    world.phase(ACTIVE)
+
+
+def test_a_resource_whose_watch_is_switched_off_is_not_ill_by_what_was_found(world: World) -> None:
+    world.phase(ACTIVE)
+    world.found("db", "bad", "refused")
+    watch(world, "db", False)
+    world.found("db", "bad", "refused")                 # it was on its way
+    world.found("page", "good")
+    watch(world, "db", True)
+    assert world.happened[1:] == [ResourceWell("web", "db")]
+    assert world.states()["db"] == "waiting"
+
+
+def test_a_resource_whose_watch_is_switched_off_stays_ill_by_its_monitor(world: World) -> None:
+    world.phase(ACTIVE)
+    world.found("db", "bad", "refused")
+    world.found("page", "bad", "status 503")
+    watch(world, "db", False)
+    assert world.happened[1:] == [ResourceIll("web", "db", "monitor page: status 503", "restart")]
+
+
+def test_what_smf_has_given_up_is_not_well_for_being_unwatched(world: World) -> None:
+    db = "svc:/system/sundog/resource/exec:web.db"
+    world.phase(ACTIVE)
+    world.found("db", "bad", "no process")
+    world.track.states[db] = Seen(MAINTENANCE, False)
+    watch(world, "db", False)
+    assert world.happened[1:] == []
+    world.track.states[db] = Seen(ONLINE, False)
+    world.phase(ACTIVE, Restarted("web", 4, "db", True))
+    assert world.happened[1:] == [ResourceWell("web", "db")]
+
+
+def test_a_monitor_that_is_for_another_resource_now_leaves_the_first_one_well(world: World) -> None:
+    world.phase(ACTIVE)
+    world.found("page", "bad", "status 503")
+    group = world.track.group
+    world.track.follow(replace(group, monitors=(replace(group.monitors[0], resource="log"),)))
     world.phase(ACTIVE)
     assert world.happened[1:] == [ResourceWell("web", "db")]
 
