@@ -37,6 +37,7 @@ class Platform:
     if_columns = "ifname,class,state,current,persistent"        # ipadm show-if
     tree = False                        # a bare `ipadm` shows interfaces and their addresses; else as show-addr
     link_columns = "link,class,mtu,state,bridge,over"           # dladm show-link
+    zone_links = False                  # dladm show-link has a link that is lent to a zone as ZONE/LINK, too
     df_posix = False                    # df -h and -k have XPG4's headers and widths
 
 
@@ -68,6 +69,7 @@ class Solaris(Platform):
     if_columns = "ifname,class,state,active,over"
     tree = True
     link_columns = "link,class,mtu,state,over"
+    zone_links = True
     df_posix = True
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 import sys
 
 from sunlab import platform
-from sunlab.net import interfaces, netlink, objects, persistent, vnic
+from sunlab.net import interfaces, loans, netlink, objects, persistent, vnic
 from sunlab.net.columns import Refused, Usage, options, show
 
 LINK = {"LINK": 11, "CLASS": 9, "MTU": 7, "STATE": 9, "BRIDGE": 11, "OVER": 11}
@@ -14,8 +14,11 @@ VNIC = {"LINK": 13, "OVER": 13, "SPEED": 7, "MACADDRESS": 18, "MACADDRTYPE": 20,
 
 
 def data_links(names: list[str]) -> dict[str, netlink.Link]:
-    """Loopback is no data link. Raises Refused for a name that is none."""
+    """With those that are lent to zones; loopback is no data link. Raises Refused for a name that is none."""
+    before = loans.read()               # and after: a link may leave or come back meanwhile
     present = {name: link for name, link in objects.links().items() if name != "lo0"}
+    for name, (_, link) in {**before, **loans.read()}.items():
+        present.setdefault(name, link)
     for name in names:
         if name not in present:
             raise Refused(f"invalid link '{name}': link does not exist")
@@ -24,7 +27,7 @@ def data_links(names: list[str]) -> dict[str, netlink.Link]:
 
 def state(link: netlink.Link, under: netlink.Link | None = None) -> str:
     """A link that nobody has opened does not know whether its cable is plugged in; a VNIC is as the link under it."""
-    if under is not None and not link.up:
+    if under is not None and (not link.up or link.name in loans.read()):
         return state(under)
     return "up" if link.running else "down" if link.up else "unknown"
 
@@ -47,6 +50,8 @@ def show_link(words: list[str]) -> None:
              "STATE": state(link, under.get(name)), "BRIDGE": "",
              "OVER": by_index.get(link.over, "") if link.kind == vnic.KIND else ""}
             for name, link in data_links(one_at_most(names, "show-link")).items()]
+    lent = loans.read() if platform.here().zone_links and not names else {}
+    rows += [{**row, "LINK": f"{lent[row['LINK']][0]}/{row['LINK']}"} for row in rows if row["LINK"] in lent]
     show(LINK, platform.here().link_columns, rows, given)
 
 
@@ -105,11 +110,17 @@ def create_vnic(words: list[str]) -> None:
     checked_name(names[0])
     over = given["l"]
     data_links([over])
-    if names[0] in objects.links():
+    if names[0] in data_links([]):
         raise Refused(f"vnic creation over {over} failed: object already exists")
+    if over in loans.read():
+        raise Refused("sunlab: create-vnic over a link that is lent to a zone: not modelled in this lab")
     own = vnic.create(names[0], over, mac=given_mac(given.get("m", "")))
     if "t" not in given:
         persistent.put("vnic", names[0], over, own.hex(":"))
+
+
+def is_busy(name: str) -> bool:
+    return name in loans.read() or name in interfaces.plumbed(objects.links())
 
 
 def checked_name(name: str) -> None:
@@ -124,7 +135,7 @@ def delete_vnic(words: list[str]) -> None:
     link = data_links(names)[names[0]]
     if link.kind != vnic.KIND:
         raise Refused(f"invalid vnic name '{names[0]}': object not found")
-    if names[0] in interfaces.plumbed(objects.links()):
+    if is_busy(names[0]):
         raise Refused("vnic deletion failed: link busy")
     netlink.delete_link(link.index)
     if "t" not in given:
@@ -147,7 +158,7 @@ def create_etherstub(words: list[str]) -> None:
     if "t" not in given:
         raise Refused("sunlab: create-etherstub without -t: not modelled in this lab")
     checked_name(names[0])
-    if names[0] in objects.links():
+    if names[0] in data_links([]):
         raise Refused("etherstub creation failed: object already exists")
     netlink.add_bridge(names[0])
 
@@ -159,7 +170,7 @@ def delete_etherstub(words: list[str]) -> None:
     link = objects.links().get(names[0])
     if link is None or link.kind != vnic.STUB:
         raise Refused(f"invalid etherstub name '{names[0]}': object not found")
-    if any(other.kind == vnic.KIND and other.over == link.index for other in objects.links().values()):
+    if any(other.kind == vnic.KIND and other.over == link.index for other in data_links([]).values()):
         raise Refused("etherstub deletion failed: link busy")
     netlink.delete_link(link.index)
 
@@ -173,9 +184,9 @@ def rename_link(words: list[str]) -> None:
     checked_name(names[1])
     if link.kind != vnic.KIND:
         raise Refused("sunlab: rename-link of a physical link: not modelled in this lab")
-    if names[1] in objects.links():
+    if names[1] in data_links([]):
         raise Refused("rename operation failed: object already exists")
-    if names[0] in interfaces.plumbed(objects.links()):
+    if is_busy(names[0]):
         raise Refused("rename operation failed: link busy")
     netlink.rename(link.index, names[1])
     kept = persistent.of_kind("vnic").get(names[0])

@@ -11,7 +11,7 @@ import select
 import signal
 import sys
 
-from sunlab.net import apart
+from sunlab.net import apart, loans
 from sunlab.zones import config, registry
 from sunlab.zones.boot import bootargs, console, links, scratch
 from sunlab.zones.boot.bootargs import BootArguments
@@ -369,6 +369,7 @@ class Daemon:
             links.give_back(self.lent, self.network)
             os.close(self.network)
             self.network, self.lent = -1, []
+        loans.end(self.zone)
         apart.end(self.zone)
         links.take_down(self.own)
         for folder, _, _ in sorted(os.walk(group(self.zone)), key=lambda entry: len(entry[0]), reverse=True):

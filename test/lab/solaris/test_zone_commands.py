@@ -239,7 +239,7 @@ def test_an_exclusive_zone_has_the_vnic_that_it_was_given_until_it_ends(hosts: H
     try:
         for _ in range(2):
             hosts.sh("n1", "zoneadm -z web boot")
-            assert "vnic1" not in hosts.sh("n1", "dladm show-link -p -o link")
+            assert "vnic1" in hosts.sh("n1", "dladm show-link -p -o link")
             assert "vnic1" in hosts.sh("n1", "zlogin web 'dladm show-link -p -o link'")
             assert "10.78.0.50/24" in hosts.sh("n1", "zlogin web 'ipadm show-addr -p -o addr'")
             assert hosts.sh("n1", "zoneadm list -p").splitlines()[1].endswith(":excl")

@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 from _struct import pack
 
-from sunlab.net import netlink, objects
+from sunlab.net import loans, netlink, objects
 from sunlab.zones.boot import birth
 from sunlab.zones.config import Resource, ZoneConfig
 
@@ -77,6 +77,8 @@ def lend(zone: str, uuid: str, own: ZoneConfig, namespace: int, say: list[str]) 
         found = _net(one, present, say) if one.kind == "net" else _anet(zone, uuid, one, present, say)
         if found is not None:
             link, inside, outside = found
+            if outside:
+                loans.lend(zone, link)
             move(link, inside, namespace)
             lent.append(Lent(inside, outside, addresses))
     return lent
@@ -140,13 +142,14 @@ def move(link: netlink.Link, name: str, namespace: int) -> None:
 
 
 def settle(lent: list[Lent]) -> None:
-    """In the zone's namespace, before its init: loopback and links up, and the addresses that it is allowed."""
+    """In the zone's namespace, before its init: loopback and links up, the allowed addresses up and announced."""
     present = objects.links()
     netlink.set_up(present["lo0"].index, True)
     for one in lent:
         netlink.set_up(present[one.inside].index, True)
         for address in one.addresses:
-            netlink.add_address(present[one.inside].index, *split(address))
+            objects.bring_up(present[one.inside], *split(address))
+            os.wait()                   # for who closes the announcing socket: a guest's init reaps nobody
 
 
 def give_back(lent: list[Lent], namespace: int) -> None:
