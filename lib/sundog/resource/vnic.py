@@ -81,20 +81,23 @@ class Link(NamedTuple):
 
 def start(host: Host, p: Params, permit: Permit) -> None:
     """Make it. Raises ConfigProblem where another link has its name, CommandFailed."""
-    there = links(host).get(p.vnic)
+    listed = links(host)
+    there = listed.get(p.vnic)
     if there is not None and (there.kind, there.over) != ("vnic", p.over):
         raise ConfigProblem(f"{p.vnic} is another link on this host: {there.kind} {there.over}".rstrip(),
                             "give the VNIC a name that no host has yet")
     if there is None:
         done = dladm(host, "create-vnic", "-t", "-l", p.over, *(["-m", p.mac] if p.mac else []),
                      *(["-v", p.vlan] if p.vlan else []), p.vnic)
-        if not done.ok:
+        # Only the attempt tells whether a zone's link of that name is ours.
+        if not done.ok and not ("already exists" in done.said and find(listed, p)):
             raise CommandFailed(done, "dladm show-link; dladm show-vnic: is the MAC address taken?")
 
 
 def stop(host: Host, p: Params) -> None:
     """Take it away, with the IP interface that its addresses have left. Raises VnicInUse, CommandFailed."""
-    there = links(host).get(p.vnic)
+    listed = links(host)
+    there = find(listed, p)
     # A stop follows the start that has refused a link of the host's own.
     if there is None or (there.kind, there.over) != ("vnic", p.over):
         return
@@ -105,7 +108,7 @@ def stop(host: Host, p: Params) -> None:
     if not done.ok and "busy" in done.said:
         raise VnicInUse(f"{p.vnic} is in use: {', '.join(on_it) or 'a zone may have it'}",
                         "ipadm show-addr and zoneadm list -v tell by whom")
-    if not done.ok:
+    if not done.ok and p.vnic in listed:        # else it was a zone's own link of the same name
         raise CommandFailed(done)
 
 
@@ -122,12 +125,20 @@ def links(host: Host) -> Dict[str, Link]:
     return {row[0]: Link(*row[1:4]) for row in rows if len(row) == 4}
 
 
+def find(listed: Mapping[str, Link], p: Params) -> Optional[Link]:
+    """The link of its name. Lent to a zone it keeps that on illumos (link_is_visible); Solaris 11.4 has ZONE/NAME."""
+    lent = (link for name, link in listed.items()
+            if name.endswith(f"/{p.vnic}") and (link.kind, link.over) == ("vnic", p.over))
+    return listed.get(p.vnic) or next(lent, None)
+
+
 def probe(host: Host, p: Params) -> State:
     """As dladm says, by one command for all VNICs; a link without a cable is as ill as the VNIC over it."""
     there = links(host)
-    if p.vnic not in there:
+    mine = find(there, p)
+    if mine is None:
         return State(Condition.OFFLINE, f"there is no {p.vnic} on this host")
-    if "down" in (there[p.vnic].state, there[p.over].state if p.over in there else "down"):
+    if "down" in (mine.state, there[p.over].state if p.over in there else "down"):
         return State(Condition.FAILED, f"{p.over}, which carries {p.vnic}, is down", MOVE)
     return State(Condition.ONLINE, f"{p.vnic} is over {p.over}")
 

@@ -1,9 +1,11 @@
 """VNICs: links of their own on a host's link, also in the network namespace of a process, as a zone has it."""
+from pathlib import Path
 from typing import Iterator
 
 import pytest
 
-from lab.two_hosts import answers, build
+from lab.groups.methods_site import Site
+from lab.two_hosts import answers, plan, until
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("lab-network")]
@@ -14,11 +16,21 @@ sys.path.insert(0, "/usr/lib/sunlab/lib")
 from sunlab.net import vnic
 print(vnic.create("net0", "net0", pid=int(sys.argv[1])).hex(":"))
 """
+ZONE = """create -b
+set zonepath=/tank/app
+set ip-type=exclusive
+add net; set physical=app0; set allowed-address=10.0.0.78/24; end
+"""
 
 
 @pytest.fixture(scope="module")
 def lab() -> Iterator[Lab]:
-    with build("vn") as built:
+    hosts = plan("vn")
+    hosts["nodes"]["n2"]["platform"] = "solaris11.4"
+    hosts["files"] = {"/opt/permits.py": str(Path(__file__).parents[1] / "permits.py")}
+    with Lab.up(hosts) as built:
+        for node in built.spec.nodes:
+            built.wait_booted(node, 60)
         yield built
 
 
@@ -35,3 +47,26 @@ def test_a_vnic_in_a_namespace_of_its_own_has_its_own_mac_and_talks_to_the_netwo
         assert answers(lab, "client", "10.0.0.77")
         zone.kill()
     assert "10.0.0.77" not in lab.exec("n1", ["ipadm", "show-addr"]).stdout
+
+
+@pytest.mark.timeout(240)
+def test_a_vnic_is_well_while_its_zone_has_it_and_clients_hear_where_the_zone_is(lab: Lab) -> None:
+    site, nic = Site(lab), "group=g resource=nic vnic=app0 over=net0"
+    zone = "group=g resource=zone zone=app config=/var/tmp/app.cfg"
+    for node, disk, listed in (("n1", "c0t1d0s0", ["app0"]), ("n2", "c0t2d0s0", ["app0", "app/app0"])):
+        site.permits(node)
+        lab.exec(node, ["sh", "-c", "cat > /var/tmp/app.cfg"], input=ZONE)
+        site.sh(node, f"zpool create -o cachefile=none tank {disk} && zonecfg -z app -f /var/tmp/app.cfg")
+        assert site.method(node, f"vnic start {nic}") == 0
+        site.sh(node, "zoneadm -z app install && zoneadm -z app detach")
+        # An entry that the client never asks for again: only an announcement corrects it.
+        site.sh("client", "ip neigh replace 10.0.0.78 lladdr 2:8:20:0:0:1 nud stale dev net0")
+        for words in (f"zone start {zone}", f"vnic probe {nic}", f"vnic start {nic}"):
+            assert site.method(node, words) == 0, site.sh(node, "tail -1 /var/tmp/asked")
+        until(lambda: "02:08:20:00:00:01" not in site.sh("client", "ip neigh show 10.0.0.78"), "the announcement")
+        until(lambda: answers(lab, "client", "10.0.0.78"), "the zone's address")
+        assert [name for name in site.sh(node, "dladm show-link -p -o link").split() if "app" in name] == listed
+        assert site.method(node, f"vnic stop {nic}") == 1
+        assert "app0 is in use" in site.sh(node, "tail -1 /var/tmp/asked")
+        assert site.method(node, f"zone stop {zone}") == site.method(node, f"vnic stop {nic}") == 0
+        assert site.method(node, f"vnic probe {nic}") == 1

@@ -67,6 +67,32 @@ def test_a_vnic_is_as_well_as_its_link(links: str, condition: Condition, problem
     assert problem in said and bool(problem) is bool(said)
 
 
+@pytest.mark.parametrize("listed", [MADE, MADE + "web1/shop0:vnic:up:net0\n", BARE + "web1/shop0:vnic:up:net0\n"])
+def test_a_vnic_that_is_lent_to_a_zone_is_there_under_either_name(listed: str) -> None:
+    here, script = host()
+    script.answers.update({"dladm show-link": (0, listed, ""), "ipadm": NOTHING,
+                           "dladm create-vnic": (1, "", "dladm: vnic creation failed: object already exists\n"),
+                           "dladm delete-vnic": (1, "", "dladm: vnic deletion failed: link busy\n")})
+    assert vnic.probe(here, NIC).condition is Condition.ONLINE
+    vnic.start(here, NIC, PERMIT)
+    with pytest.raises(vnic.VnicInUse, match="zone"):
+        vnic.stop(here, NIC)
+    script.answers["dladm show-link"] = (0, listed.replace("up", "down"), "")
+    assert vnic.probe(here, NIC).cure == MOVE
+
+
+def test_a_zones_own_link_of_the_same_name_is_in_nobodys_way() -> None:
+    here, script = host(dladm=NOTHING, ipadm=NOTHING)
+    script.answers.update({"dladm show-link": (0, BARE + "other/shop0:vnic:up:net0\n", ""),
+                           "dladm delete-vnic": (1, "", "dladm: invalid link name 'shop0'\n")})
+    assert vnic.preflight(here, NIC) == []
+    vnic.stop(here, NIC)
+    vnic.start(here, NIC, PERMIT)
+    assert script.asked[-1].startswith("dladm create-vnic")
+    script.answers["dladm show-link"] = (0, BARE + "other/shop0:vnic:up:net1\n", "")
+    assert vnic.probe(here, NIC).condition is Condition.OFFLINE
+
+
 def test_the_link_local_address_of_a_floating_one_holds_no_vnic() -> None:
     here, script = host(dladm=(0, MADE, ""), ipadm=(0, "shop0:ok\n", ""))
     script.answers["ipadm show-addr"] = (0, "shop0/linklocal:addrconf:ok:fe80\\:\\:1/10\n", "")
