@@ -281,13 +281,15 @@ def test_a_comment_in_a_zones_file_sets_nothing() -> None:
     assert zonefile.settings("# once: set brand=lx; set autoboot=true\nset brand=sparse\n") == {"brand": "sparse"}
 
 
-def test_a_zone_that_was_never_installed_says_how_to(carried: Path, tmp_path: Path) -> None:
+def test_a_zone_without_files_names_the_missing_path_and_needs_before_an_install(carried: Path, tmp_path: Path) -> None:
     here, script = host()
     refused = (1, "", "zone 'web1': not a valid detached zone\n")
-    script.answers = {"zoneadm list": [(0, "", ""), (0, f"-:web1:configured:{tmp_path}/none:u:sparse:shared\n", "")],
+    script.answers = {"zoneadm list": [(0, "", ""), listed("configured", tmp_path / "pool/web1")],
                       "zonecfg": NOTHING, "zoneadm -z web1 attach": refused, "zfs": NO_ZFS}
-    with pytest.raises(ZoneNotInstalled, match="zoneadm -z web1 install"):
+    with pytest.raises(ZoneNotInstalled) as raised:
         zone.start(here, ZONE, PERMIT)
+    assert raised.value.what == f"zone web1 has no files at {tmp_path}/pool/web1: {tmp_path}/pool is not there"
+    assert raised.value.remedy.index("needs") < raised.value.remedy.index("zoneadm -z web1 install")
 
 
 def test_a_zone_whose_packages_lag_behind_is_updated_while_it_is_attached(carried: Path, tmp_path: Path) -> None:

@@ -18,7 +18,7 @@ TRY_S = 1200.0
 
 
 class ZoneNotInstalled(SundogError):
-    """The zone has never been installed: there is nothing at its path to attach."""
+    """There is nothing at its path to attach: its pool is not here, or it has never been installed."""
 
 
 def attach(host: Host, name: str, permit: Permit) -> None:
@@ -43,7 +43,7 @@ def attach(host: Host, name: str, permit: Permit) -> None:
                 zones.act(host.run, name, "mark", "-F", "installed", timeout_s=MARK_S)
                 return
             if rules.files and not has_files(zone.path):
-                raise never_installed(name, zone, failed.said) from None
+                raise without_files(name, zone, failed.said) from None
             refused = refused or failed
             if options == ways[-1] or time.monotonic() > until:
                 raise refused from None
@@ -51,10 +51,16 @@ def attach(host: Host, name: str, permit: Permit) -> None:
         zoneroot.keep(host.run, zone.path)
 
 
-def never_installed(name: str, zone: Zone, said: Optional[str]) -> ZoneNotInstalled:
-    return ZoneNotInstalled(f"zone {name} has never been installed at {zone.path}",
-                            f"once, where its pool is imported: zoneadm -z {name} install; then zoneadm -z {name} "
-                            f"detach; then zonecfg -z {name} delete -F", said)
+def without_files(name: str, zone: Zone, said: Optional[str]) -> ZoneNotInstalled:
+    """An install comes last: without its pool it would make a second zone, on the host's own disks."""
+    missing, path = "", zone.path
+    while path and not os.path.exists(path):
+        missing, path = path, os.path.dirname(path)
+    return ZoneNotInstalled(f"zone {name} has no files at {zone.path}: "
+                            + (f"{missing} is not there" if missing else "it is empty"),
+                            "its pool or file system must start first: name that resource in the zone's needs. Only "
+                            f"for a new zone, once, where its pool is imported: zoneadm -z {name} install; then "
+                            f"zoneadm -z {name} detach; then zonecfg -z {name} delete -F", said)
 
 
 def remove(zonepath: str, below: str) -> None:
