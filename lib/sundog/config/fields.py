@@ -273,16 +273,6 @@ class FileName(Field):
     def remarks(cls, text: str) -> Sequence[Tuple[str, str]]:
         return ()
 
-    @classmethod
-    def own_network(cls, text: str) -> bool:
-        """Has the zone that it makes an IP stack of its own?"""
-        return False
-
-    @classmethod
-    def against_address(cls, text: str) -> str:
-        """Why no resource can be the address of the zone that it makes."""
-        return ""
-
 
 class Fmri(Field):
     """The full name of an SMF instance (smf(7)): svc:/network/http:apache24."""

@@ -1,11 +1,14 @@
 """Can the groups run where they are meant to? Checks over what the reader found; each says all it finds."""
-from typing import Callable, Dict, Iterator, List, NamedTuple, Set, Tuple
+import ipaddress
+from typing import Callable, Dict, Iterator, List, NamedTuple, Sequence, Set, Tuple
 
 from sundog.config.fields import BadValue, Cidr, Command, Field, FileName, Fmri, ZoneName, quoted
 from sundog.config.problems import RISK, WARNING, Mark
 from sundog.config.sections import devices, single
 from sundog.config.shape import Found, Record, Report, nearest
 from sundog.config.topology import Topology
+from sundog.config.uses import uses
+from sundog.config.zone_description import ZoneDescription
 
 #: The text of a file that the configuration names; raises BadValue.
 Fetch = Callable[[str], str]
@@ -45,7 +48,7 @@ def check(top: Record, topology: Topology, fetch: Fetch, report: Report) -> Dict
         check_order(group, spec.record("resources"), report)
     check_exclusive(top, report)
     check_partitions(top, report)
-    check_beneath(top, report)
+    check_beneath(top, texts, report)
     if not single.is_on(top):
         check_floating(top, topology, texts, report)
         check_pools(top, report)
@@ -139,21 +142,23 @@ def check_partitions(top: Record, report: Report) -> None:
                            "give each a partition of its own")
 
 
-def check_beneath(top: Record, report: Report) -> None:
+def check_beneath(top: Record, texts: Dict[str, str], report: Report) -> None:
     """Resources start at once unless one needs the other: a mount may hide another, and a stop find its pool busy."""
     held = {(one.word.exclusive, one.word.identity): one for one in words(top) if one.word.exclusive}
     said = set()
-    for place in words(top):
+    for place, use in ((one, use) for one in words(top) for use in uses(one.word, texts)):
         here, itself = place[:2], (place.word.exclusive, place.word.identity)
-        base = next((held[key] for key in place.word.beneath
-                     if key in held and key != itself and held[key][:2] != here), None)
+        base = next((held[key] for key in use.beneath if key in held and key != itself and held[key][:2] != here), None)
         if base is None or (here, base[:2]) in said:
             continue
+        resources = top.record("groups").record(place.group).record("resources")
+        if not use.sure and (base.group != place.group or place.resource in below(base.resource, resources)):
+            continue
         said.add((here, base[:2]))
-        what = f"{place.word} of {place.group}.{place.resource} is on {base.group}.{base.resource}"
+        what = f"{use.shown} of {place.group}.{place.resource} is on {base.group}.{base.resource}"
         if base.group != place.group:
             report.say(place.mark, f"{what}, which may stop or move without it", "put both into one group", WARNING)
-        elif base.resource not in below(place.resource, top.record("groups").record(place.group).record("resources")):
+        elif base.resource not in below(place.resource, resources):
             report.say(place.mark, f"{what} and does not need it: they start and stop in any order",
                        f"add {base.resource} to its needs", WARNING)
 
@@ -183,9 +188,9 @@ def check_floating(top: Record, topology: Topology, texts: Dict[str, str], repor
                            f"give {node} an address in {net.net}, or take it out of groups.{place.group}.nodes")
 
 
-def zone_files(places: List[Place], texts: Dict[str, str]) -> Dict[str, Tuple[FileName, str]]:
+def zone_files(places: List[Place], texts: Dict[str, str]) -> Dict[str, Tuple[ZoneDescription, str]]:
     """Zone -> the file that it is made from, and its text."""
-    files = {one[:2]: (one.word, texts.get(one.word, "")) for one in places if isinstance(one.word, FileName)}
+    files = {one[:2]: (one.word, texts.get(one.word, "")) for one in places if isinstance(one.word, ZoneDescription)}
     return {str(one.word): files[one[:2]] for one in places if one.word.exclusive == "zone" and one[:2] in files}
 
 
@@ -212,10 +217,31 @@ def check_zone_addresses(group: str, resources: Record, texts: Dict[str, str], r
                        "not run takes no address", f"write needs: [{zones[zone]}]")
         elif meant is not None and against.get(zone):
             report.say(meant.mark, f"{group}.{name} cannot start: {against[zone]}", instead, WARNING)
+        elif meant is not None and zone in files:
+            check_allowed(places, *files[zone], report)
         elif meant is None and zones and not served:
             one = next(iter(zones))
             report.say(resources.record(name).mark, f"{group}.{name} answers ping, and no request reaches zone {one} "
                        "by it", instead if against.get(one) else f"write zone: {one}, needs: [{zones[one]}]", WARNING)
+
+
+def check_allowed(places: List[Place], file: ZoneDescription, text: str, report: Report) -> None:
+    """The address of a zone with a stack of its own is only waited for: its file must let the zone have it."""
+    only = file.only_addresses(text)
+    for one in places:
+        if isinstance(one.word, Cidr) and only and not is_among(one.word.address, only):
+            report.say(one.mark, f"{one.group}.{one.resource} cannot start: {one.word.address} is no allowed-address "
+                       f"of {file}, which has {', '.join(only)}", "write the same address in both", WARNING)
+
+
+def is_among(address: str, allowed: Sequence[str]) -> bool:
+    """Each is an address or a whole network. A host's name may stand for any address."""
+    try:
+        faces = [ipaddress.ip_interface(one) for one in allowed]
+    except ValueError:
+        return True
+    wanted = ipaddress.ip_address(address)
+    return any(wanted == one.ip or one.ip == one.network.network_address and wanted in one.network for one in faces)
 
 
 def check_order(group: str, resources: Record, report: Report) -> None:

@@ -3,13 +3,13 @@ import os
 import shlex
 from typing import Dict, Iterator, List, Optional, Sequence, Tuple
 
-from sundog.config.fields import FileName
+from sundog.config.zone_description import ZoneDescription
 from sundog.kinds import Problem
 from sundog.solaris.zone.brands import BRANDS, brand
 from sundog.solaris.zone.zones import Zone
 
 
-class ZoneFile(FileName):
+class ZoneFile(ZoneDescription):
     """A file of zonecfg(8) subcommands."""
 
     @classmethod
@@ -39,6 +39,26 @@ class ZoneFile(FileName):
         if brand(name).ipadm or brand(name).smf and ip_type(text) == "shared":
             return ""
         return f"a zone of brand {name} has no ipadm that tells of its addresses"
+
+    @classmethod
+    def only_addresses(cls, text: str) -> Sequence[str]:
+        allowed = [one.get("allowed-address", "") for kind, one in parts(text) if kind in ("net", "anet")]
+        # On a link without that property the zone may set any address itself.
+        return [address.strip() for one in allowed for address in one.split(",")] if all(allowed) else ()
+
+    @classmethod
+    def paths(cls, text: str) -> Sequence[str]:
+        zonepath = settings(text).get("zonepath", "")
+        return [*([zonepath] if zonepath.startswith("/") else []), *places(text)]
+
+    @classmethod
+    def datasets(cls, text: str) -> Sequence[str]:
+        devices = [one.get("match") or one.get("special", "") for _, one in parts(text)]
+        return [*datasets(text), *(one.partition("dsk/")[2] for one in devices if one.startswith("/dev/zvol/"))]
+
+    @classmethod
+    def links(cls, text: str) -> Sequence[str]:
+        return links(text)
 
 
 def text_of(path: str) -> Optional[str]:
@@ -85,7 +105,7 @@ def parts(text: str) -> Iterator[Tuple[str, Dict[str, str]]]:
     inner: Dict[str, str] = {}
     kind = ""
     for word, rest in subcommands(text):
-        if word in ("add", "select"):
+        if word in ("add", "select") and not kind:      # within one, `add options` begins no other
             kind, inner = rest.partition(" ")[0], {}
         elif word == "set":
             name, _, value = rest.partition("=")
@@ -93,6 +113,8 @@ def parts(text: str) -> Iterator[Tuple[str, Dict[str, str]]]:
         elif word == "end" and kind:
             yield kind, inner
             kind, inner = "", {}
+        elif word == "cancel":
+            kind = ""
 
 
 def places(text: str) -> List[str]:

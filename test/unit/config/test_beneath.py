@@ -1,0 +1,76 @@
+"""What `sundog check` says of zones and commands that do not need what they lie on, and of a zone's address."""
+from typing import List
+
+import pytest
+
+from sundog.config.load import examine
+from sundog.config.problems import RISK, WARNING
+from sundog.resource import parameters
+from unit.two_nodes import TWO
+
+POOL, NIC = "type: zpool, pool: zp1", "type: vnic, vnic: app0, over: net0"
+DISK = "type: filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /u"
+ZONE = "type: zone, zone: web1, config: web1.cfg"
+NET = "add net; set physical=app0; set allowed-address={}; end\n"
+
+
+def warnings(file: str, *groups: str) -> List[str]:
+    text = TWO + "groups:\n" + "".join(f"  g{number}: {{nodes: [n1, n2], resources: {{{resources}}}}}\n"
+                                       for number, resources in enumerate(groups))
+    found = examine(text, name="c.yaml", types=parameters(), fetch=lambda name: file)
+    said = [one for one in found.problems if one.severity != RISK and " g" in str(one)]
+    assert found.cluster is not None and all(one.severity == WARNING for one in said), found.problems
+    return [f"{one} {one.remedy}" for one in said]
+
+
+@pytest.mark.parametrize(("base", "upper", "file", "named"), [
+    (POOL, ZONE, "set zonepath=/zp1/web1", "/zp1/web1"),
+    (POOL, ZONE, 'set zonepath="/zp1/%{zonename}/"', "/zp1/%{zonename}"),
+    (DISK, ZONE, "set zonepath=/u/web1", "/u/web1"),
+    (DISK, ZONE, "add fs; set dir=/a; set special=/u/a; set type=lofs; add options [ro]; end", "/u/a"),
+    (POOL, ZONE, "add dataset; set name=zp1/a/b; end", "zp1/a/b"),
+    (POOL, ZONE, "add device; set match=/dev/zvol/rdsk/zp1/disk; end", "zp1/disk"),
+    (NIC, ZONE, "add net; set physical=app0; end", "app0"),
+    (DISK, "type: exec, start: /u/bin/srv", "", "/u/bin/srv"),
+    (POOL, "type: exec, start: '/zp1/srv&', stop: /zp1/stop", "", "/zp1/srv"),
+    (POOL, "type: exec, start: /usr/bin/srv -c /zp1/conf", "", "an argument"),
+    (DISK, "type: exec, start: /usr/bin/srv --home=/u", "", "an argument")])
+def test_a_zone_or_a_command_has_to_need_what_it_lies_on(base: str, upper: str, file: str, named: str) -> None:
+    said, = warnings(file, f"a: {{{base}}}, b: {{{upper}}}")
+    assert named in said and "of g0.b is on g0.a" in said and said.endswith("add a to its needs")
+    assert warnings(file, f"a: {{{base}}}, b: {{{upper}, needs: [a]}}") == []
+    between = "c: {type: exec, start: /opt/c, needs: [a]}"
+    assert warnings(file, f"a: {{{base}}}, {between}, b: {{{upper}, needs: [c]}}") == []
+
+
+def test_a_zone_is_told_of_each_thing_that_it_does_not_need() -> None:
+    file = "set zonepath=/zp1/web1\n" + NET.format("10.0.0.9/24")
+    assert len(warnings(file, f"a: {{{POOL}}}, nic: {{{NIC}}}, b: {{{ZONE}}}")) == 2
+    assert "put both into one group" in warnings(file, f"a: {{{POOL}}}", f"b: {{{ZONE}}}")[0]
+
+
+@pytest.mark.parametrize("command", ["/usr/bin/srv", "/u2/srv", "/u/../opt/srv", "/opt/srv http://u/u", "/opt/u/srv u"])
+def test_a_path_that_only_looks_alike_needs_nothing(command: str) -> None:
+    assert warnings("", f"a: {{{DISK}}}, b: {{type: exec, start: '{command}'}}") == []
+
+
+def test_an_argument_may_name_what_comes_after_the_command_or_is_another_groups() -> None:
+    command = "b: {type: exec, start: /opt/prepare /u}"
+    assert warnings("", f"a: {{{DISK}, needs: [b]}}, {command}") == warnings("", f"a: {{{DISK}}}", command) == []
+
+
+@pytest.mark.parametrize("command", ["/u/srv hush", "/opt/srv /u/hush"])
+def test_the_arguments_of_a_command_are_never_shown(command: str) -> None:
+    said, = warnings("", f"a: {{{DISK}}}, b: {{type: exec, start: {command}}}")
+    assert "hush" not in said
+
+
+@pytest.mark.parametrize(("file", "warned"), [
+    (NET.format("10.0.0.8/24"), True), (NET.format("10.0.0.8/24") + NET.format("fd00::9/64"), True),
+    (NET.format("10.0.0.9/24"), False), (NET.format("10.0.0.9"), False), (NET.format("10.0.0.0/24"), False),
+    (NET.format('"10.0.0.8/24, 10.0.0.9/24"'), False), (NET.format("shop.example.com"), False),
+    (NET.format("10.0.0.8/24") + "add net; set physical=free0; end", False), ("set ip-type=exclusive", False)])
+def test_the_address_for_a_zone_is_one_that_its_file_allows(file: str, warned: bool) -> None:
+    address = "ip: {type: floating-ip, address: 10.0.0.9/24, zone: web1, needs: [z]}"
+    said = warnings(file, f"z: {{{ZONE}}}, {address}")
+    assert len(said) == warned and all("allowed-address" in one and "10.0.0.8" in one for one in said)
