@@ -40,6 +40,11 @@ GROUPS: Dict[str, Code] = {
         "a resource runs and does not serve, or SMF has given it up; says why",
         "nothing, if RESOURCE-WELL follows; else read the resource's log: `svcs -L FMRI`"),
     "RESTARTING": Code(38, NOTICE, "owner", "a resource that is ill is restarted, with what needs it"),
+    "STARTED-AGAIN": Code(
+        332, WARNING, "owner",
+        "SMF starts a resource of an online group again by itself, as after the death of its process; said once in"
+        " ten minutes",
+        "find out why it ended: `svcs -L FMRI` names the resource's log"),
     "RESTART-FAILED": Code(
         39, ERROR, "owner",
         "a restart of a resource that is ill has not worked",

@@ -230,7 +230,7 @@ class Daemon(Desk):
         permit = await self.permits.permit(group, resource)
         self.execution.permitted(group, resource)
         self._durations.begins(group, resource)
-        self.watched.started(group)
+        self.watched.starts(group, resource)
         return {"ok": True, "epoch": permit.epoch, "force": permit.force, "why": permit.why,
                 "known": dict(permit.known)}
 
@@ -246,7 +246,7 @@ class Daemon(Desk):
         if not ok:
             self.tell("METHOD-FAILED", "warning", f"{fmri}: {method} method: {error}", group=group)
         if method == "start":
-            self.watched.started(group)
+            self.watched.started(group, fmri.partition(f":{group}.")[2])
         self._durations.ends(group, fmri)
         again = self.execution.outcome(fmri, group, method, ok, error, refused)
         self.control.changed()

@@ -9,7 +9,7 @@ FILE = "chronicle"
 DIRECTORY = "/var/sundog"
 #: Codes that alerts send as warnings, and who warns; "": the text begins with a name.
 WARNINGS = {"RESOURCE-WARNING": "", "STANDBY-UNFIT": "standby", "PREFLIGHT-FAILED": "preflight",
-            "RESOURCE-NOT-ADDED": "apply", "EVENT-FAILED": "cluster link"}
+            "RESOURCE-NOT-ADDED": "apply", "EVENT-FAILED": "cluster link", "STARTED-AGAIN": ""}
 
 
 def entries(folder: str = DIRECTORY) -> List[Dict[str, Any]]:

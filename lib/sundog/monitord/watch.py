@@ -38,6 +38,8 @@ PASSES_S = 5.0
 KNOWN_S = 1200.0
 #: A server that came up within some time before has twice that when it is started again, and this at least.
 COMES_UP_S = 5.0
+#: What does not come up gets its time anew so often: for two starts by SMF, of which beginning and end are told.
+MOST_RENEWALS = 3
 #: After this many long looks in a row have run out of time, a stalled answer is a hang and no longer load.
 OVERDUE_AFTER = 4
 #: "Could not tell" becomes a warning when it lasts this long.
@@ -103,6 +105,7 @@ class Item:
         self.took_s: Optional[float] = None     # its last look
         self.served = False             # since it was started
         self.on_trial = False           # a monitor that came in this run: it may itself be wrong until it finds good
+        self.again = self.renewals = 0  # the number of its last start by SMF; items before it that never served
         self.timeouts = 0               # long looks in a row that ran out of time
         self.blind = ""                 # the warning of a lasting "could not tell"
         self.told: Dict[str, Any] = {}
@@ -157,22 +160,25 @@ class Watch:
         before, self.groups = self.groups, {}
         for name, told in groups.items():
             old = before.get(name)
-            epoch, run = int(told["epoch"]), int(told.get("run", 0))
+            epoch, run = int(told["epoch"]), int(told.get("first_run", told.get("run", 0)))
             same = old is not None and old.epoch == epoch and (first or old.run == run)
             items = old.items if old is not None and same else {}
             self.groups[name] = Watched(epoch, run, {
-                resource: self._item(now, name, resource, spec(one), items.get(resource), same, first)
+                resource: self._item(now, name, resource, spec(one), items.get(resource), same, first,
+                                     int(told.get("again", {}).get(resource, 0)))
                 for resource, one in {**told["resources"], **told.get("monitors", {})}.items()})
         if first:
             self._tell_anew(now)
 
     def _item(self, now: float, group: str, resource: str, wanted: Spec, known: Optional[Item],
-              runs: bool, first: bool) -> Item:
-        if known is not None and known.spec.asks == wanted.asks:
-            known.spec = wanted
+              runs: bool, first: bool, again: int) -> Item:
+        anew = known is not None and known.again != again and not first
+        renewals = known.renewals + 1 if anew and known is not None and not known.served else 0
+        if known is not None and known.spec.asks == wanted.asks and (not anew or renewals > MOST_RENEWALS):
+            known.spec, known.again, known.told = wanted, again, {} if anew else known.told
             return known
         item = Item(group, resource, wanted, now)
-        item.on_trial = runs and wanted.is_monitor
+        item.again, item.renewals, item.on_trial = again, renewals, runs and wanted.is_monitor and not anew
         self._wake(item, item.next_at(now))
         if group and not first:
             self._ask_early(item, now)

@@ -328,3 +328,40 @@ def test_a_new_monitor_that_is_never_good_says_that_it_counts_from_the_next_star
     world.line()
     world.pass_s(100)
     assert world.last("page")[0] == BAD
+
+
+def restarted_by_smf(world: World, name: str, times: int) -> None:
+    """Every 75 s; the coordinator tells of the beginning of a start, and of its end."""
+    for _ in range(times):
+        world.pass_s(75)
+        for _ in range(2):
+            world.run += 1
+            world.watch.follow(world.now, {"web": {"epoch": 4, "run": world.run, "first_run": 1,
+                                                   "again": {name: world.run}, "resources": world.resources}})
+
+
+def test_a_resource_that_smf_starts_again_and_again_excuses_no_other() -> None:
+    world = World(log=resource("exec"), page=resource("http", start_wait_s=120.0))
+    world.answers["page"] = Look(BAD, "refused")
+    restarted_by_smf(world, "log", 2)
+    assert world.last("page") == (BAD, "refused")
+
+
+def test_what_smf_starts_again_has_its_time_to_come_up_if_it_serves_in_between() -> None:
+    world = World(page=resource("http", start_wait_s=60.0))
+    for _ in range(5):
+        world.answers["page"] = WELL
+        restarted_by_smf(world, "page", 1)
+        world.answers["page"] = Look(BAD, "refused")
+        world.pass_s(50)
+        assert world.last("page") == (UNSURE, "it has yet to come up: refused")
+
+
+def test_what_never_comes_up_between_starts_is_not_excused_for_ever() -> None:
+    world = World(page=resource("http", start_wait_s=120.0))
+    world.answers["page"] = Look(BAD, "refused")
+    restarted_by_smf(world, "page", 4)
+    assert world.last("page") == (BAD, "refused")
+    world.told.clear()
+    world.pass_s(10)                    # the coordinator has forgotten it with the last start
+    assert world.told == [("page", BAD, "refused")]

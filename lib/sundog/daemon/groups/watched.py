@@ -25,6 +25,7 @@ from sundog.core.ledger.timeouts import Stretch, factor
 from sundog.daemon.groups.execute import Execution
 from sundog.daemon.groups.track import ACTIVE
 from sundog.daemon.monitors import compare, verdicts
+from sundog.daemon.monitors.again import StartsAgain, concerned
 from sundog.daemon.monitors.first_answers import FirstAnswers
 from sundog.daemon.monitors.own import HOST, OwnMonitors
 from sundog.daemon.monitors.verdicts import BAD, GOOD, OFF, WAITING, Found
@@ -45,6 +46,7 @@ class Online(NamedTuple):
     group: Group
     epoch: int
     run: int
+    again: Mapping[str, int] = {}       # resource or monitor -> the number, among the runs, of its last start by SMF
 
 
 class Ill(NamedTuple):
@@ -66,6 +68,7 @@ class Watched:
         self._online: Dict[str, Online] = {}
         self._runs = 0
         self._first_answers = FirstAnswers(node, loop.time, tell)
+        self._starts_again = StartsAgain(loop.time, tell)
         self._found: Dict[Tuple[str, str], Tuple[int, Found, float]] = {}       # under which run, and since when
         self._ill: Dict[Tuple[str, str], Ill] = {}
         self._warned: Dict[Tuple[str, str], str] = {}
@@ -108,11 +111,26 @@ class Watched:
         for changed in self._monitors:
             changed.set()
 
-    def started(self, group: str) -> None:
-        """A start method begins or ends. Where the group is online SMF has started again what died: it may take time.
-        """
-        if self._online.pop(group, None) is not None:
-            self._follow()
+    def starts(self, group: str, resource: str) -> None:
+        """A start method begins. Where the group is online SMF starts again what died."""
+        if self.started(group, resource):
+            self._starts_again.begins(self._online[group].group, self._online[group].run, resource)
+
+    def started(self, group: str, resource: str) -> bool:
+        """A start method begins or ends: what it concerns may take time to come up. False: it was not online."""
+        online = self._online.get(group)
+        if online is None or all(one.name != resource for one in online.group.resources):
+            return False
+        self._runs += 1
+        names = concerned(online.group, resource)
+        self._online[group] = online._replace(again={**online.again, **dict.fromkeys(names, self._runs)})
+        for name in names:
+            self._found.pop((group, name), None)
+            if (group, name) in self._comparisons:
+                self._comparisons.pop((group, name)).cancel()
+        for changed in self._monitors:
+            changed.set()
+        return True
 
     def _follow(self) -> None:
         active = [track.watched for track in self._execution.tracks.values() if track.phase == ACTIVE]
@@ -156,7 +174,7 @@ class Watched:
     def wanted(self) -> Plain:
         """As the control socket tells it (docs/developer/architecture.md)."""
         groups = {
-            name: {"epoch": one.epoch, "run": one.run, "resources": {
+            name: {"epoch": one.epoch, **_runs(one), "resources": {
                 resource.name: _resource(one.group, resource) for resource in one.group.resources if resource.watch.on},
                 **({"monitors": verdicts.specs(one.group.monitors)} if one.group.monitors else {})}
             for name, one in self._online.items()}
@@ -329,6 +347,13 @@ def stretched(groups: Plain, stretches: Mapping[str, Stretch]) -> Plain:
             for limit in look.keys() & {"within_s", "start_wait_s"}:
                 look[limit] *= factor(stretches, name)
     return groups
+
+
+def _runs(online: Online) -> Plain:
+    """`run` grows with each start by SMF, too: a monitor of an earlier version knows nothing else."""
+    if not online.again:
+        return {"run": online.run}
+    return {"run": max(online.again.values()), "first_run": online.run, "again": dict(online.again)}
 
 
 def _resource(group: Group, resource: Resource) -> Plain:

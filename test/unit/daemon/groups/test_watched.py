@@ -131,15 +131,43 @@ def test_what_is_ill_after_a_restart_is_said_again(world: World) -> None:
     assert world.happened[2:] == [ResourceWell("web", "db")]
 
 
-def test_what_smf_starts_again_by_itself_is_judged_anew(world: World) -> None:
-    world.watched.started("web")
+def test_what_smf_starts_again_by_itself_is_judged_anew_and_nothing_else(world: World) -> None:
+    world.watched.starts("web", "log")
     assert world.watched.wanted()["groups"] == {}
     world.phase(ACTIVE)
-    world.found("db", "good")
-    before = world.watched.wanted()["groups"]["web"]["run"]
-    world.watched.started("web")
-    assert world.watched.wanted()["groups"]["web"]["run"] > before
-    assert world.states()["db"] == "waiting"
+    for name in ("data", "db", "page"):
+        world.found(name, "good")
+    run = world.watched.wanted()["groups"]["web"]["run"]
+    world.watched.starts("web", "db")
+    world.watched.started("web", "db")
+    world.watched.starts("web", "")                     # the group's own instance follows
+    web = world.watched.wanted()["groups"]["web"]
+    assert web["run"] > run == web["first_run"]         # a monitor that knows only `run` makes all anew
+    assert web["again"] == {"db": web["run"], "page": web["run"]}
+    assert world.states() == {"data": "good", "db": "waiting", "log": "off"}
+    assert world.watched.answers(world.track.group)["page"]["state"] == "waiting"
+    world.phase(ACTIVE, Restarted("web", 4, "db", True))
+    assert "again" not in world.watched.wanted()["groups"]["web"]
+
+
+def test_what_needs_a_resource_that_smf_starts_again_is_judged_anew_and_not_blamed(world: World) -> None:
+    world.phase(ACTIVE)
+    world.watched.starts("web", "data")
+    assert set(world.watched.wanted()["groups"]["web"]["again"]) == {"data", "db", "page"}
+    world.watched.starts("web", "db")
+    assert [text.partition(":")[0] for _, text in world.journal] == ["data"]
+    world.watched.starts("web", "db")
+    assert [text.partition(":")[0] for _, text in world.journal] == ["data", "db"]
+
+
+def test_a_start_by_smf_is_in_the_journal_once_in_ten_minutes(world: World) -> None:
+    world.phase(ACTIVE)
+    for _ in range(9):
+        world.watched.starts("web", "log")
+        world.watched.started("web", "log")
+        world.loop.now += 75
+    assert world.journal == [("STARTED-AGAIN", "log: SMF starts it again"),
+                             ("STARTED-AGAIN", "log: SMF starts it again, 8 times since this was last said")]
 
 
 def test_a_verdict_on_what_ran_before_is_of_no_use(world: World) -> None:

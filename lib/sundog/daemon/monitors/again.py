@@ -1,0 +1,39 @@
+"""SMF starts again by itself what has died in an online group: whose verdicts are old then, and the journal's line."""
+from typing import Any, Callable, Dict, Set, Tuple
+
+from sundog.config.model import Group
+from sundog.daemon.groups.findings import needing
+
+SAID_EACH_S = 600.0
+
+
+def concerned(group: Group, resource: str) -> Set[str]:
+    """The resource, what SMF stops and starts with it, and their monitors."""
+    resources = needing(group, resource)
+    return resources | {name for one in group.monitors if one.resource in resources
+                        for name in (one.name, *one.members)}
+
+
+class StartsAgain:
+    """`tell` writes the journal's line."""
+
+    def __init__(self, clock: Callable[[], float], tell: Callable[..., Any]) -> None:
+        self._clock, self._tell = clock, tell
+        self._said: Dict[Tuple[str, str], Tuple[float, int]] = {}       # when last, and the starts since
+        self._follow: Dict[str, Tuple[int, Set[str]]] = {}              # by group: its run, and what starts in turn
+
+    def begins(self, group: Group, run: int, resource: str) -> None:
+        """What only follows a resource that it needs has not died itself, and gets no line."""
+        of_run, follow = self._follow.get(group.name, (run, set()))
+        follow = follow if of_run == run else set()
+        self._follow[group.name] = run, (follow | needing(group, resource)) - {resource}
+        if resource in follow:
+            return
+        key, now = (group.name, resource), self._clock()
+        said_at, since = self._said.get(key, (float("-inf"), 0))
+        if now < said_at + SAID_EACH_S:
+            self._said[key] = said_at, since + 1
+            return
+        self._said[key] = now, 0
+        often = f", {since + 1} times since this was last said" if since else ""
+        self._tell("STARTED-AGAIN", "warning", f"{resource}: SMF starts it again{often}", group=group.name)
