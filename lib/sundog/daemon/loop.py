@@ -100,7 +100,8 @@ class Daemon(Desk):
         self.since = Since(os.path.join(os.path.dirname(control.path), "since"))
         self.since.follow(self.loop.time(), self.node.ledger.groups, late=True)
         self.watched = Watched(self.loop, self.name, execution, lambda: self.node.ledger, self.happen, self.tell)
-        self.chronicle = Chronicle(self.name, os.path.dirname(self.journal.path), self.journal.say, self.tell)
+        self.chronicle = Chronicle(self.name, os.path.dirname(self.journal.path), self.journal.say, self.tell,
+                                   lambda: self.node.ledger)
         self.journal.follow(self.chronicle.hear)
         settlement.link_states = lambda peer: self.node.link_states(self.loop.time(), peer)
 

@@ -1,0 +1,77 @@
+"""What is found ill during planned work makes no incident, unless it outlasts the work."""
+import time
+from dataclasses import replace
+from pathlib import Path
+from typing import List
+
+import pytest
+
+from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.core.ledger.upkeep import CLUSTER, Upkeep, key
+from sundog.daemon.chronicle import Chronicle
+from sundog.daemon.journal import stamped
+from sundog.incident import words
+from sundog.incident.read import entries
+from sundog.incident.story import incidents
+
+
+class Owner:
+    """Its coordinator has started with these suspensions in its ledger."""
+
+    def __init__(self, folder: Path, *suspended: str) -> None:
+        self.folder = str(folder)
+        self.ledger = Ledger(groups={"web": GroupEntry("online", "n2", 1)},
+                             upkeep=dict.fromkeys(suspended, Upkeep("patches", "root", 0)))
+        self.chronicle = Chronicle("n2", self.folder, print, lambda *_: None, lambda: self.ledger)
+
+    def says(self, code: str, text: str) -> None:
+        self.chronicle.hear(stamped(code, "warning", text, "web", "n2"))
+
+    def finds_ill(self, reason: str = "it is halted") -> None:
+        self.says("RESOURCE-ILL", f"zone of group web is ill on n2: {reason}")
+
+    def learns(self, *resumed: str, state: str = "online") -> None:
+        before = self.ledger
+        self.ledger = replace(before, groups={"web": GroupEntry(state, "n2", 1)},
+                              upkeep={name: one for name, one in before.upkeep.items() if name not in resumed})
+        self.chronicle.follow(before, self.ledger, True, {}, lambda node: 0.0)
+
+    def ill(self) -> List[str]:
+        return [words.headline(one) for one in incidents(entries(self.folder), time.time(), warnings=True)
+                if one.finding or any(line["code"] == "RESOURCE-ILL" for line in one.entries)]
+
+
+@pytest.mark.parametrize("suspended", [CLUSTER, key("web"), key("web.zone"), key("web.page")])
+def test_what_is_ill_while_suspended_is_an_incident_from_the_end_of_that(tmp_path: Path, suspended: str) -> None:
+    owner = Owner(tmp_path, suspended)
+    owner.finds_ill("monitor page: refused")
+    owner.learns()
+    assert owner.ill() == []
+    owner.learns(suspended)
+    owner.learns()
+    assert owner.ill() == ["web is ill on n2"]
+    assert [line["code"] for line in entries(owner.folder)].count("RESOURCE-ILL") == 1
+
+
+def test_what_serves_again_in_time_is_no_incident(tmp_path: Path) -> None:
+    owner = Owner(tmp_path, key("web"))
+    owner.finds_ill()
+    owner.says("STARTED-AGAIN", "zone: SMF starts it again")
+    owner.says("RESOURCE-WELL", "zone of group web serves again on n2")
+    owner.learns(key("web"))
+    assert owner.ill() == []
+
+
+def test_what_was_stopped_meanwhile_is_ill_no_more(tmp_path: Path) -> None:
+    owner = Owner(tmp_path, key("web"))
+    owner.finds_ill()
+    owner.learns(state="offline")
+    owner.learns(key("web"))
+    assert owner.ill() == []
+
+
+def test_the_suspension_of_something_else_hides_nothing(tmp_path: Path) -> None:
+    owner = Owner(tmp_path, key("db"), key("web.ip"), key(node="n2"))
+    owner.finds_ill()
+    owner.says("STARTED-AGAIN", "zone: SMF starts it again")
+    assert owner.ill() == ["web is ill on n2", "zone of web on n2 warns: SMF starts it again"]
