@@ -14,6 +14,8 @@ from sundog.console.state import Refusal, console_of
 
 #: Prometheus gives a scrape 10 s unless it is told otherwise.
 WITHIN_S = 8.0
+#: In the `why` of a group that is ill (core/ledger/whys.py, which the console may not import).
+_STAYS = "; stays: "
 #: Name after `sundog_` -> labels after `cluster`, and what it is.
 METRICS = {
     "cluster_reachable": ("", "1 if a coordinator of the cluster answers"),
@@ -25,6 +27,7 @@ METRICS = {
     "node_leader": ("node", "1 if the host leads"),
     "node_groups": ("node", "How many groups are online on the host"),
     "group_online": ("group", "1 if the group is online"),
+    "group_ill": ("group", "1 if the group is online, and not all of it serves"),
     "group_wanted": ("group", "1 if the group is meant to be online"),
     "group_state": ("group state node", "1, with the group's present state and host"),
     "group_failures": ("group", "Failures that are remembered and not cleared"),
@@ -106,9 +109,17 @@ def _status(status: Answer) -> Samples:
         yield "node_groups", owners.count(name), name
     for name, group in status["groups"].items():
         yield "group_online", group["state"] == "online", name
+        yield "group_ill", _is_ill(group), name
         yield "group_wanted", group["wanted"] == "online", name
         yield "group_state", 1, name, group["state"], group["owner"]
         yield "group_failures", sum(one["count"] for one in group["failures"]), name
+
+
+def _is_ill(group: Answer) -> bool:
+    """Every host has the ledger's word; only the owner has findings."""
+    found = (*group.get("watch", {}).values(), *group.get("monitors", {}).values())
+    return group["state"] == "online" and (_STAYS in group["why"]
+                                           or any(one["state"] == "bad" and one.get("acts", True) for one in found))
 
 
 def _links(told: Answer) -> Samples:

@@ -7,14 +7,15 @@ from pathlib import Path
 from types import SimpleNamespace
 
 from sundog.console.dashboard import dashboard
-from sundog.console.metrics import METRICS
+from sundog.console.metrics import METRICS, Scrape
 from sundog.console.settings import Token
+from sundog.core.ledger import whys
 from sundog.daemon.operations import history
 from sundog.incident.outages import outages, summed
 from sundog.incident.story import SERVES, Fared, instant
 from unit.console.served import serve
 from unit.control.desk import coordinator
-from unit.coordinator import group
+from unit.coordinator import group, status
 
 
 def test_a_silent_cluster_and_a_missing_part_are_said_and_names_stay_text(tmp_path):
@@ -30,6 +31,17 @@ def test_a_silent_cluster_and_a_missing_part_are_said_and_names_stay_text(tmp_pa
     assert [line for line in lines if "mute" in line] == ['sundog_cluster_reachable{cluster="mute"} 0.0']
     assert {r'sundog_group_online{cluster="shop",group="a\"b"} 0.0', 'sundog_node_up{cluster="shop",node="n2"} 1.0',
             'sundog_scrape_success{cluster="shop",part="links"} 0.0'} <= set(lines)
+
+
+def test_an_online_group_is_ill_by_the_ledger_or_by_what_its_owner_finds():
+    bad, stays = {"state": "bad"}, whys.stays_ill("n1", "db: refused", "it has no other node")
+    told = status(stays=group(why=stays), resource=group(watch={"db": bad}), monitor=group(monitors={"page": bad}),
+                  well=group(watch={"db": {"state": "good"}}), member=group(monitors={"a": {**bad, "acts": False}}),
+                  moved=group(why=whys.ill("n2", "db: refused")), off=group(state="offline", why=stays))
+    scrape = Scrape({"shop": {"status": told, **dict.fromkeys(("links", "quorum", "monitors", "outages"))}})
+    family, = (one for one in scrape.collect() if one.name == "sundog_group_ill")
+    assert {one.labels["group"]: one.value for one in family.samples} == {
+        "stays": 1, "resource": 1, "monitor": 1, "well": 0, "member": 0, "moved": 0, "off": 0}
 
 
 def test_only_an_unplanned_change_of_host_is_a_failover():

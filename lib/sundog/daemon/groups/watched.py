@@ -318,9 +318,11 @@ class Watched:
                 for one in group.resources if not one.watch.on or group.name in self._online}
 
     def answers(self, group: Group) -> Plain:
-        """By monitor, for the status."""
+        """By monitor, for the status. `acts` is there, and false, where a bad answer makes nothing ill."""
+        acting = {one.name for one in verdicts.acting(group.monitors, self._upkeep, group.name)}
         away = {"state": OFF, "said": f"{group.name} is not online here", "for_s": 0.0}
         return {one.name: {"type": one.type, "resource": one.resource,
+                           **({} if one.name in acting else {"acts": False}),
                            **(self._row(group, one.name) if group.name in self._online else away)}
                 for one in group.monitors}
 

@@ -9,6 +9,7 @@ from sundog.config.load import examine
 from sundog.config.model import Cluster
 from sundog.core.ledger.events import Activated, Identified, ResourceIll, ResourceWell, Restarted, Tick
 from sundog.core.ledger.ledger import GroupEntry, Ledger
+from sundog.core.ledger.upkeep import Upkeep, key
 from sundog.daemon.groups.findings import MAINTENANCE, ONLINE, Seen
 from sundog.daemon.groups.track import ACTIVATING, ACTIVE, IDLE, Track
 from sundog.daemon.groups.watched import Found, Watched
@@ -168,6 +169,13 @@ def test_a_start_by_smf_is_in_the_journal_once_in_ten_minutes(world: World) -> N
         world.loop.now += 75
     assert world.journal == [("STARTED-AGAIN", "log: SMF starts it again"),
                              ("STARTED-AGAIN", "log: SMF starts it again, 8 times since this was last said")]
+
+
+def test_the_status_marks_a_monitor_whose_answer_makes_nothing_ill(world: World) -> None:
+    assert "acts" not in world.watched.answers(world.track.group)["page"]
+    world.ledger = replace(world.ledger, upkeep={key("web.page"): Upkeep("patches", "root", 0)})
+    world.phase(ACTIVE)
+    assert world.watched.answers(world.track.group)["page"]["acts"] is False
 
 
 def test_a_verdict_on_what_ran_before_is_of_no_use(world: World) -> None:
