@@ -165,7 +165,8 @@ OPERATIONS: Dict[str, Operation] = {
                          "by GROUP.MONITOR, the seconds of its last answer and of the day's slowest are taken"),
     "monitors": Operation(COMMAND, READ, {"group": ABSENT, "here": Word("flag", False)}, (
         '`"monitors": [{"group", "monitor", "type", "resource", "node", "state", "said", "for_s", "frozen", '
-        '"within_s", "took_s", "slowest_s"}], "unreached": {NODE: TEXT}`; a host\'s own have the group ""'),
+        '"within_s", "took_s", "slowest_s"}], "unreached": {NODE: TEXT}`; a host\'s own have the group ""; '
+        'a group\'s has `"acts": false` if it is frozen, or a member of `any` or `all`'),
         by_group=True),
     "monitor-answers": Operation(COMMAND, READ, {
         "group": ABSENT, "monitor": TEXT, "since_s": Word("number", 21600), "points": Word("number", 360),
