@@ -165,7 +165,7 @@ def test_an_owner_that_nothing_can_reset_is_refused_by_the_disks_when_it_goes_on
     # What would reset it is stalled: only the disks are left.
     stalled = "svcs -Hp svc:/system/sundog/failfast:default svc:/system/sundog/coordinator:default | " \
               "awk '$2 ~ /^[0-9]+$/ {print $2}'"
-    site.sh("n1", f"kill -STOP $({stalled})")
+    site.sh("n1", f"for pid in $({stalled}); do kill -STOP $pid || test ! -d /proc/$pid; done")    # a child may end
     site.lab.freeze("n1")
     site.until("the group is online elsewhere", lambda: elsewhere(site), PATIENCE_S)
     owner = str(site.owner("n2"))
@@ -173,12 +173,12 @@ def test_an_owner_that_nothing_can_reset_is_refused_by_the_disks_when_it_goes_on
     site.lab.thaw("n1")
     assert site.lab.init_pids()["n1"] == first
     write = f"dd if=/dev/zero of=/dev/rdsk/{OTHER} bs=512 seek=64 count=1 conv=notrunc oflag=direct"
-    assert "Permission denied" in refusal(site, write)
-    command = f"head -c 512 /dev/zero > /tmp/zero; sg_raw -s 512 -i /tmp/zero /dev/rdsk/{POOL} " \
+    command = f"head -c 512 /dev/zero > /tmp/zero; sg_raw -s 512 -i /tmp/zero /dev/rdsk/{OTHER} " \
               "2a 00 00 00 00 40 00 00 01 00"
-    # What has happened to it is told once, in place of an answer.
+    # What has happened to it is told once, in place of an answer: of the pool's disk ZFS may have heard it already.
     assert "Reservations preempted" in refusal(site, command)
     assert "Reservation Conflict" in refusal(site, command)
+    assert "Permission denied" in refusal(site, write)
     site.sh("n1", f"dd if=/dev/rdsk/{OTHER} of=/dev/null bs=512 count=1")
     site.sh(owner, write)
     with site.lab.popen("n1", ["/usr/bin/python3", "-IS", "-c", FSYNCED, "/tank/order", "old"]):
