@@ -82,6 +82,13 @@ def test_a_link_is_named_by_where_it_leads(tmp_path: Path) -> None:
     assert refused.value.remedy == "write /nowhere"
 
 
+def test_a_standby_tells_of_a_link_that_a_start_would_refuse(place: Mountpoint) -> None:
+    os.symlink(f"{place}-real", place)
+    here, _ = host(mount=table())
+    (problem,) = mounting.left_here(here, DISK, f"{place}/shop")
+    assert "is a symbolic link" in problem.what and problem.remedy == f"write {place}-real/shop"
+
+
 def test_an_unmount_that_only_waits_to_tell_a_silent_server_is_done() -> None:
     p = nas.Params(nas.Export("f:/x"), Mountpoint("/u"))
     late = [(-9, "", ""), (1, "", "umount: /u not mounted\n")]

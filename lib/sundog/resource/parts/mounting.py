@@ -143,9 +143,13 @@ def look(host: Host, source: str, place: str) -> State:
 
 
 def left_here(host: Host, source: str, place: str) -> List[Problem]:
-    """What a standby says of its place: it must be free there."""
+    """What a standby says of its place: it must be free there, and no link."""
     found = there(host, place)
     if found is None:
+        try:
+            refuse_link(place)
+        except ConfigProblem as wrong:
+            return [Problem(wrong.what, wrong.remedy)]
         return []
     if found.source == source:
         return [Problem(f"{source} is mounted on {place} here although its group does not run here", f"umount {place}")]
