@@ -28,7 +28,8 @@ class ShareOptions(Field):
 
     @classmethod
     def objection(cls, text: str) -> str:
-        return strangers(text, ",=_-.:/@*") if text else "it is empty"
+        # An IPv6 client is in brackets (inet_matchaddr.c); "~" separates the mappings of uidmap (share_nfs(8)).
+        return strangers(text, ",=_-.:/@*[]~") if text else "it is empty"
 
 
 def found(kind: str, place: str, name: str = "") -> Optional[shares.Share]:

@@ -1,0 +1,16 @@
+"""The options of a share: all that share_nfs(8) takes reaches it unchanged."""
+import pytest
+
+from sundog.resource.parts.sharing import ShareOptions
+from sundog.words import encoded, pairs
+
+
+@pytest.mark.parametrize("text", ["rw=@[2001:db8::]/64:@10.0.0.0/24", "uidmap=100:joe:@10.0.0.1~*:-1:@10.0.0.2"])
+def test_clients_of_ipv6_and_several_mappings_are_taken(text: str) -> None:
+    assert ShareOptions.objection(text) == ""
+    assert not set(encoded(text)) & set("[]~*") and pairs([f"options={encoded(text)}"]) == {"options": text}
+
+
+@pytest.mark.parametrize("text", ["rw=ann bob", "rw=ann;ro", ""])
+def test_what_no_option_has_is_refused(text: str) -> None:
+    assert ShareOptions.objection(text)
