@@ -33,7 +33,8 @@ def ask(p: Params, call: Call) -> str:
         raise NotTold(f"it answers {said}", "correct user and password_file, or write which status is good", tells=True)
     if status != int(p.status or status) or p.status is None and status >= 400:
         raise NotServed(f"it answers {said}")
-    if p.expect is not None and not p.expect.fits(page.body):
+    # As it came, too: a page in UTF-8 may declare something else.
+    if p.expect is not None and not p.expect.fits(page.body) and not p.expect.fits(page.in_utf8()):
         if len(page.body) >= MOST_BYTES:
             raise NotTold(f"'{p.expect}' is not in the first {MOST_BYTES >> 10} KiB of the page", tells=True)
         raise NotServed(f"it answers {said}, and the page is without '{p.expect}'")

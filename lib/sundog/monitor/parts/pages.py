@@ -1,4 +1,6 @@
 """One HTTP GET, with a Basic or Digest login. Redirections are not followed."""
+import codecs
+import re
 from typing import Any, NamedTuple
 
 from sundog.link.key import password_of
@@ -6,18 +8,40 @@ from sundog.monitor.parts.talk import MOST_BYTES, Call, Talk
 from sundog.monitor.parts.verdicts import NotServed, NotTold, foreign, shown
 
 REFUSALS = (401, 403, 407, 429)
+#: How far into a page its own word on its character set is looked for.
+HEAD_BYTES = 4096
+#: What browsers take these names for (WHATWG Encoding): pages use the additions of Windows without saying so.
+AS_BROWSERS = {"shift_jis": "cp932", "shift-jis": "cp932", "windows-31j": "cp932", "x-sjis": "cp932",
+               "gb2312": "gb18030", "euc-kr": "cp949", "iso-8859-1": "cp1252"}
+#: Codecs of Python that no page is written in; punycode takes quadratic time.
+NO_CHARSETS = ("punycode", "idna", "unicode-escape", "raw-unicode-escape")
 
 
 class Page(NamedTuple):
-    """`body`: its first MOST_BYTES. `challenge`: the Digest login that the server asks for."""
+    """`body`: its first MOST_BYTES. `challenge`: the Digest login that the server asks for.
+
+    `charset`: as its Content-Type says.
+    """
     status: int
     reason: str
     body: bytes
     challenge: str
+    charset: str = ""
 
     @property
     def said(self) -> str:
         return f"status {self.status} {self.reason[:60]}".strip()
+
+    def in_utf8(self) -> bytes:
+        """The body, from the character set that the header or the page declares; as it is where none is known."""
+        own = re.search(rb"""<(?:meta|\?xml)\s[^<>]*?(?:charset|encoding)\s*=\s*["']?([\w-]+)""",
+                        self.body[:HEAD_BYTES], re.IGNORECASE)
+        name = self.charset or (own[1].decode().lower() if own else "utf-8")
+        try:
+            name = codecs.lookup(AS_BROWSERS.get(name, name)).name
+            return self.body if name in NO_CHARSETS else self.body.decode(name, "replace").encode(errors="replace")
+        except (LookupError, ValueError):
+            return self.body
 
     def json(self) -> Any:
         """None where it is no JSON."""
@@ -69,13 +93,30 @@ def _get(call: Call, p: Any, address: str, name: str, reads: bool, accept: str, 
         talk.send("\r\n".join([*lines, "", ""]).encode())
         response = HTTPResponse(talk)   # type: ignore[arg-type]
         try:
-            response.begin()
-            body = response.read(MOST_BYTES) if reads else b""
+            body = _read(response, reads)
         except HTTPException as error:
             raise _no_http(talk, error) from None
     offers = response.headers.get_all("WWW-Authenticate") or []
     challenge = next((one[len("digest "):] for one in offers if one.lower().startswith("digest ")), "")
-    return Page(response.status, response.reason, body, " ".join(challenge.splitlines()))
+    return Page(response.status, response.reason, body, " ".join(challenge.splitlines()),
+                response.headers.get_content_charset(""))
+
+
+def _read(response: Any, wanted: bool) -> bytes:
+    """The final answer's body; if it is not `wanted`, only to see that a short one is whole. Raises HTTPException."""
+    from http.client import IncompleteRead
+    response.begin()
+    while response.status < 200 and response.status != 101:     # http.client passes over 100 alone
+        response.headers = None         # or begin() takes it for read
+        response.begin()
+    # Of an error the status tells more than its page.
+    promised = response.length if response.status < 400 and response.length else 0
+    if not wanted and not 0 < promised <= MOST_BYTES:
+        return b""
+    body: bytes = response.read(MOST_BYTES)
+    if len(body) < min(promised, MOST_BYTES):
+        raise IncompleteRead(body)
+    return body
 
 
 def _digest(challenge: str, url: str, user: str, password: str) -> str:
