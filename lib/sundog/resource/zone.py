@@ -8,7 +8,7 @@ from typing import Annotated, Dict, Iterator, List, Mapping, NamedTuple, Optiona
 from sundog.config.fields import ZoneName
 from sundog.errors import ConfigProblem, SundogError
 from sundog.kinds import CARRIED, Condition, Permit, Problem, State
-from sundog.resource.parts import zonefile
+from sundog.resource.parts import zoneedits, zonefile
 from sundog.resource.parts.zoneattach import ATTACH_S, MARK_S, attach, has_files, let_go
 from sundog.resource.parts.zonefile import ZoneFile
 from sundog.solaris import smf
@@ -88,11 +88,12 @@ def bring_up(host: Host, p: Params, permit: Permit) -> None:
         state = "configured"
     if state == "configured":
         configure(host, p, found)
-    if state in ("configured", "unavailable"):
-        attach(host, p.zone, permit)
-    elif state not in ("installed", "ready"):
+    if state not in (*AT_REST, "ready"):
         raise ZoneFailed(f"zone {p.zone} is {state}", ending(p.zone, state))
-    zones.act(host.run, p.zone, "boot", timeout_s=BOOT_S)
+    with zoneedits.by_zoneadm(host, p.zone, os.path.join(CONFIGURED, p.zone)):
+        if state in ("configured", "unavailable"):
+            attach(host, p.zone, permit)
+        zones.act(host.run, p.zone, "boot", timeout_s=BOOT_S)
 
 
 def ending(zone: str, state: str) -> str:
@@ -138,6 +139,7 @@ def configure(host: Host, p: Params, found: Optional[zones.Zone]) -> None:
         raise autoboot(p.zone)
     if found is not None and before in (None, text):
         return
+    zoneedits.forget(copy)
     if found is not None:
         zones.forget(host.run, p.zone)
     try:
@@ -278,7 +280,16 @@ def probe(host: Host, p: Params) -> State:
         return State(Condition.FAILED, f"zone {p.zone} is {found.state}")
     if brand(found.brand).smf and lowered(host, p.zone):
         return State(Condition.FAILED, f"zone {p.zone} runs without its services: {MULTI_USER} is disabled in it")
-    return State(Condition.ONLINE, found.state)
+    return State(Condition.ONLINE, found.state, warning=edits(host, p))
+
+
+def edits(host: Host, p: Params) -> str:
+    """The warning of a zonecfg by hand; "" where there was none."""
+    copy = os.path.join(CONFIGURED, p.zone)
+    if not zoneedits.edited(host, p.zone, copy):
+        return ""
+    return (f"zone {p.zone} was changed by zonecfg on this host, and would move without that: write it into {p.config} "
+            f"and sundog apply, or undo it; 'zonecfg -z {p.zone} export | diff {copy}{zoneedits.EXPORT} -' shows it")
 
 
 def attended(zone: str) -> bool:

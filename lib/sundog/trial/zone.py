@@ -8,6 +8,7 @@ from sundog.config.fields import ZoneName
 from sundog.errors import SundogError
 from sundog.kinds import Condition, Permit
 from sundog.resource import zone as resource
+from sundog.resource.parts import zoneedits
 from sundog.resource.parts.zoneattach import let_go
 from sundog.resource.parts.zonefile import ZoneFile
 from sundog.solaris.host import Host
@@ -126,6 +127,7 @@ class Zone:
                     let_go(self.host, NAME, brand(found.brand))
             zones.forget(self.host.run, NAME)
         own = [path for pattern in LOGS for path in glob.glob(pattern) if os.lstat(path).st_uid == os.geteuid()]
+        zoneedits.forget(f"{resource.CONFIGURED}/{NAME}")
         for path in (FILE, f"{resource.CONFIGURED}/{NAME}", *own):
             if os.path.lexists(path):
                 os.unlink(path)

@@ -10,7 +10,9 @@ from sundog.solaris.run import CommandFailed, Run
 ZONEADM = "/usr/sbin/zoneadm"
 ZONECFG = "/usr/sbin/zonecfg"
 ATTACH_LOGS = "/var/tmp"
+CONFIGURATIONS = "/etc/zones"
 LOOK_S = 60.0
+EXPORT_S = 5.0                          # a look and a start wait for it
 
 
 class ZoneFailed(SundogError):
@@ -80,6 +82,19 @@ def configure(run: Run, zone: str, file: str) -> None:
     done = run([ZONECFG, "-z", zone, "-f", file], timeout_s=LOOK_S)
     if not done.ok:
         raise CommandFailed(done, f"correct the zone's file in the cluster's configuration, then sundog apply: {file}")
+
+
+def saved_at(zone: str) -> str:
+    """When its configuration was last written, in nanoseconds. Raises OSError."""
+    return str(os.stat(f"{CONFIGURATIONS}/{zone}.xml").st_mtime_ns)
+
+
+def exported(run: Run, zone: str) -> str:
+    """Its configuration as subcommands. Raises CommandFailed."""
+    done = run([ZONECFG, "-z", zone, "export"], timeout_s=EXPORT_S)
+    if not done.ok:
+        raise CommandFailed(done)
+    return done.out
 
 
 def forget(run: Run, zone: str) -> None:

@@ -1,0 +1,106 @@
+"""A zonecfg by hand on the owner is told of, for it does not move with the zone."""
+import os
+from pathlib import Path
+from typing import Any, List, Sequence
+
+import pytest
+
+from sundog.config.fields import ZoneName
+from sundog.kinds import Condition, Permit
+from sundog.resource import zone
+from sundog.resource.parts.zonefile import ZoneFile
+from sundog.solaris.host import Host
+from sundog.solaris.run import Done
+from sundog.solaris.zone import zones
+
+ZONE = zone.Params(ZoneName("web1"), ZoneFile("web1.cfg"))
+FILE, MORE = "create -b\n", "set limitpriv=default\n"
+
+
+class Owner:
+    """A host with one zone, whose brand writes `at_boot` into its configuration."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder, self.state, self.at_boot, self.exports, self.broken = folder, "", "", 0, False
+        self.text, self.saved = "", 0
+
+    def save(self, text: str) -> None:
+        self.text, self.saved = text, self.saved + 1
+        (self.folder / "web1.xml").touch()
+        os.utime(self.folder / "web1.xml", (self.saved, self.saved))
+
+    def __call__(self, argv: Sequence[str], **_: Any) -> Done:
+        out = ""
+        if argv[1] == "list" and self.state:
+            out = f"-:web1:{self.state}:{self.folder}:u:lx:shared\n"
+        elif argv[-1] == "export":
+            self.exports += 1
+            return Done(tuple(argv), int(self.broken), "" if self.broken else self.text, "", False, 0.0)
+        elif "-f" in argv:
+            self.state = "configured"
+            self.save(Path(argv[-1]).read_text())
+        elif argv[-1] == "boot":
+            self.state = "running"
+            self.save(self.text + self.at_boot)
+        return Done(tuple(argv), 0, out, "", False, 0.0)
+
+    def start(self) -> None:
+        self.state = self.state and "configured"
+        zone.start(Host(self), ZONE, Permit(4, False, "first start"))
+
+    def warnings(self) -> List[str]:
+        """Of three looks."""
+        states = [zone.probe(Host(self), ZONE) for _ in range(3)]
+        assert {state.condition for state in states} == {Condition.ONLINE}
+        return [state.warning for state in states if state.warning]
+
+
+@pytest.fixture
+def owner(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Owner:
+    for name in ("CARRIED", "LOCKS"):
+        monkeypatch.setattr(zone, name, str(tmp_path))
+    monkeypatch.setattr(zone, "CONFIGURED", str(tmp_path / "configured"))
+    monkeypatch.setattr(zones, "CONFIGURATIONS", str(tmp_path))
+    (tmp_path / "web1.cfg").write_text(FILE)
+    found = Owner(tmp_path)
+    found.start()
+    found.exports = 0
+    return found
+
+
+def test_a_change_by_hand_is_a_warning_that_costs_one_command(owner: Owner) -> None:
+    assert owner.warnings() == [] and owner.exports == 0
+    owner.save(FILE + MORE)
+    found = owner.warnings()
+    assert len(found) == 3 and "web1.cfg" in found[0] and "sundog apply" in found[0] and owner.exports == 1
+
+
+def test_the_warning_ends_when_the_change_is_undone(owner: Owner) -> None:
+    owner.save(FILE + MORE)
+    assert owner.warnings()
+    owner.save(FILE)
+    assert owner.warnings() == []
+
+
+def test_the_warning_outlasts_a_start_until_the_clusters_file_has_changed(owner: Owner) -> None:
+    owner.save(FILE + MORE)
+    owner.start()
+    assert owner.warnings()
+    (owner.folder / "web1.cfg").write_text(FILE + MORE)
+    owner.start()
+    assert owner.warnings() == []
+
+
+def test_what_a_boot_writes_into_the_configuration_is_no_change_by_hand(owner: Owner) -> None:
+    owner.at_boot = "set mac-addr=2:8:20:0:0:1\n"
+    owner.start()
+    assert owner.warnings() == []
+
+
+def test_an_export_that_fails_harms_neither_a_look_nor_a_start(owner: Owner) -> None:
+    owner.broken = True
+    owner.save(FILE + MORE)
+    assert owner.warnings() == []
+    owner.start()
+    owner.broken = False
+    assert owner.warnings()
