@@ -64,5 +64,18 @@ def send(type_name: str, params: Any, message: Message) -> None:
     ALERTS.module(type_name).send(params, message)
 
 
+def lacks(type_name: str, params: Any) -> List[str]:
+    """What this host lacks to send it: packages, and files with passwords."""
+    from sundog.link.key import password_of
+    from sundog.monitor.parts.words import Secret
+    found = [str(problem) for problem in ALERTS.lacking(type_name)]
+    for path in (word for word in params if isinstance(word, Secret)):
+        try:
+            password_of(path)
+        except SundogError as error:
+            found.append(str(error))
+    return found
+
+
 def shows_state(type_name: str) -> bool:
     return bool(ALERTS.hook(type_name, "SHOWS_STATE"))

@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Collection, Dict, List, Mapping
 
+from sundog import alert
 from sundog.config.model import Cluster, Group
 from sundog.daemon.changes.impact import altered
 from sundog.daemon.loop import Daemon
@@ -42,8 +43,9 @@ async def on_this_host(daemon: Daemon, source: str, files: Mapping[str, str]) ->
     except SundogError as error:
         return _unchecked(str(error))
     texts = [(group in active, f"group {group}: {text}") for group, problems in found.items() for text in problems]
+    unsent = await in_thread(daemon.loop, partial(_alerts_lack, new))
     return {"checked": True, "errors": [text for runs, text in texts if runs],
-            "warnings": [text for runs, text in texts if not runs]}
+            "warnings": [text for runs, text in texts if not runs] + unsent}
 
 
 async def dry_start(daemon: Daemon, cluster: Cluster, groups: List[Group]) -> Dict[str, List[str]]:
@@ -76,6 +78,11 @@ def _new_here(old: Cluster, new: Cluster, node: str, active: Collection[str]) ->
         found.append(replace(group, resources=tuple(one for one in group.resources if running.isdisjoint(one.holds)
                                                     and not any(word in unwritten for word in one.words))))
     return [group for group in found if group.resources or group.monitors]
+
+
+def _alerts_lack(new: Cluster) -> List[str]:
+    """Never an error: no group needs an alert to run."""
+    return [f"alert {name}: {text}" for name, one in new.alerts.items() for text in alert.lacks(one.type, one.params)]
 
 
 def _unchecked(why: str) -> Verdict:
