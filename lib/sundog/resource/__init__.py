@@ -9,6 +9,7 @@ known={}) -> List[Problem]`. All are idempotent: start of what is started is suc
 * `lost(host, p) -> str`: why neither it nor what is on it can stop before a reset of the host; "" if they can;
 * `settles_s(p)`: so long after its start it may yet be about to come up;
 * `lacks(p, files) -> List[Problem]`: what this host lacks for it, told from its configuration alone;
+* `leaves(p) -> Problem`: what stays when it is taken out of the configuration; `diff` and `apply` warn of it;
 * `brings(host, p) -> Dict[str, str]`: what its start would make here; the preflights of its group find it in `known`;
 
 which change nothing, and

@@ -138,6 +138,13 @@ def holders(host: Host, p: Params) -> List[str]:
             for text in mounting.holders(host, one.place, p.dataset.pool)]
 
 
+def leaves(p: Params) -> Problem:
+    """The pool's start does not undo it: to find it there would cost each start of each pool a command."""
+    return Problem(f"{p.dataset} is no resource any more and keeps canmount=noauto: it will not be mounted, and what "
+                   "uses it will find an empty folder",
+                   f"first, where its pool is imported: zfs set canmount=on {p.dataset}")
+
+
 def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
     """Only whether its place is free: the pool, which has all else, is elsewhere."""
     found = mounting.there(host, p.mountpoint) if p.mountpoint is not None else None

@@ -9,10 +9,11 @@ from typing import Any, Collection, Dict, List, Mapping
 
 from sundog import alert
 from sundog.config.model import Cluster, Group
-from sundog.daemon.changes.impact import altered
+from sundog.daemon.changes.impact import altered, owner
 from sundog.daemon.loop import Daemon
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
+from sundog.resource import hook
 
 #: Listing the pools reads every disk of a host.
 WITHIN_S = 60.0
@@ -27,8 +28,15 @@ async def on_every_host(daemon: Daemon, new: Cluster) -> Dict[str, Verdict]:
     own, others = await asyncio.gather(on_this_host(daemon, new.source, new.files), daemon.peers.ask_all(
         request, [node for node in daemon.peers.up() if node in new.nodes], WITHIN_S + _TRAVEL_S))
     answers = {**others, daemon.name: {"check": own}}
-    return {node: answers.get(node, {}).get("check") or _unchecked(answers.get(node, {}).get("error", "it is not up"))
-            for node in new.nodes}
+    found = {node: answers.get(node, {}).get("check") or _unchecked(answers.get(node, {}).get("error", "it is not up"))
+             for node in new.nodes}
+    kept = _left(new)
+    for text, group in _left(daemon.settlement.cluster).items():
+        if text not in kept:
+            # Once, and under the host where the remedy is to be typed.
+            verdict = found.get(owner(daemon.node.ledger, group) or "") or next(iter(found.values()))
+            verdict["warnings"].append(f"group {group}: {text}")
+    return found
 
 
 async def on_this_host(daemon: Daemon, source: str, files: Mapping[str, str]) -> Verdict:
@@ -78,6 +86,12 @@ def _new_here(old: Cluster, new: Cluster, node: str, active: Collection[str]) ->
         found.append(replace(group, resources=tuple(one for one in group.resources if running.isdisjoint(one.holds)
                                                     and not any(word in unwritten for word in one.words))))
     return [group for group in found if group.resources or group.monitors]
+
+
+def _left(cluster: Cluster) -> Dict[str, str]:
+    """What its resources would leave behind if they were taken out -> their group."""
+    return {str(leaves(one.params)): group.name for group in cluster.groups.values() for one in group.resources
+            if (leaves := hook(one.type, "leaves")) is not None}
 
 
 def _alerts_lack(new: Cluster) -> List[str]:
