@@ -62,7 +62,7 @@ def test_a_server_says_what_it_should(act: Act, params: Any, condition: Conditio
     (page(b"", "400 Bad Request"), {"status": "400"}, GOOD, "status 400"),
     (CHUNKED, {"expect": "Welcome"}, GOOD, "200"),
     (CHUNKED[:-20], {"expect": "Welcome"}, BAD, "in the middle of the page"),
-    (b"HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\nWel", {"expect": "Welcome"}, BAD, "without 'Welcome'"),
+    (b"HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\nWel", {"expect": "Welcome"}, BAD, "in the middle"),
     (b"SSH-2.0-OpenSSH_9.2\r\n", {}, UNSURE, "does not speak HTTP: it says 'SSH-2.0-OpenSSH_9.2'"),
     (b"HTTP/1.1 200 OK\r\n" + b"X: y\r\n" * 5000 + b"\r\n", {}, UNSURE, "does not speak HTTP"),
     (b"", {}, BAD, "hangs up without an answer"),
