@@ -13,7 +13,7 @@ from sundog.daemon.changes.impact import altered, owner
 from sundog.daemon.loop import Daemon
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
-from sundog.resource import hook
+from sundog.resource import RESOURCES
 
 #: Listing the pools reads every disk of a host.
 WITHIN_S = 60.0
@@ -90,8 +90,9 @@ def _new_here(old: Cluster, new: Cluster, node: str, active: Collection[str]) ->
 
 def _left(cluster: Cluster) -> Dict[str, str]:
     """What its resources would leave behind if they were taken out -> their group."""
+    types = RESOURCES.names()           # a type whose file is gone must not hold up the change that drops it
     return {str(leaves(one.params)): group.name for group in cluster.groups.values() for one in group.resources
-            if (leaves := hook(one.type, "leaves")) is not None}
+            if one.type in types and (leaves := RESOURCES.hook(one.type, "leaves")) is not None}
 
 
 def _alerts_lack(new: Cluster) -> List[str]:
