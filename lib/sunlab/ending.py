@@ -56,19 +56,20 @@ def kill_all(asked: bool = True) -> None:
 
 def flush() -> None:
     """Write everything that file systems still hold, by unmounting those of ZFS and UFS; a zone's are its host's."""
+    disks = ufs()
+    for place in disks:                                 # sync(2) would write those of every other node and lab too
+        with contextlib.suppress(OSError):
+            linux.syncfs(place)
     if os.path.exists("/run/zonename"):
-        os.sync()
         return
     with open("/proc/mounts", encoding="utf-8") as file:
         mounts = [line.split() for line in file]
     places = [place for _, place, kind, *_ in mounts if kind == "fuse.zfs"]
-    disks = ufs()
     served = Served()
     for place in reversed([place for _, place, *_ in mounts if place in places + disks]):
         if os.spawnv(os.P_WAIT, "/bin/umount", ["umount", place]):
             os.spawnv(os.P_WAIT, "/bin/umount", ["umount", "-l", place])
     served.await_fewer(len(places), WRITE_S)
-    os.sync()
 
 
 def freeze_devices() -> None:

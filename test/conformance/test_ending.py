@@ -53,7 +53,7 @@ def test_a_dump_stops_the_processors_first(writer: LabTarget) -> None:
 def test_a_dump_writes_what_ufs_holds_unless_told_not_to(lone: Target, command: str, left: str) -> None:
     assert isinstance(lone, LabTarget)
     found = []
-    while left not in found and len(found) < 3:     # a sync(2) of another lab's host writes the file systems of all
+    while left not in found and len(found) < 10:    # anybody's sync(2) on this machine writes the file systems of all
         lone.do(f"newfs /dev/rdsk/{DISK}; mkdir -p /u; mount -F ufs /dev/dsk/{DISK} /u")
         boots(lone, f"echo late >/u/file; {command}")
         lone.do(f"mount -F ufs /dev/dsk/{DISK} /u")
