@@ -1,4 +1,5 @@
 """The monitor as a whole, before a coordinator that only listens: its processes, its connections, real commands."""
+import contextlib
 import json
 import os
 import signal
@@ -49,6 +50,10 @@ class Coordinator:
             threading.Thread(target=self.serve, args=(connection,), daemon=True).start()
 
     def serve(self, connection: socket.socket) -> None:
+        with contextlib.suppress(ConnectionError):      # the monitor is killed
+            self.answer(connection)
+
+    def answer(self, connection: socket.socket) -> None:
         for line in connection.makefile():
             asked = json.loads(line)
             answer: Dict[str, Any] = {"ok": True}

@@ -152,7 +152,7 @@ def group_rows(status: Mapping[str, Any]) -> List[Row]:
 def reason(group: Mapping[str, Any]) -> str:
     """Why it is as it is, and since when that is so."""
     why, since = str(group.get("why") or ""), clock(group.get("why_since"))
-    return f"{why} ({'before ' if group.get('why_earlier') else ''}{since})" if why and since else why
+    return f"{why} ({since})" if why and since and not group.get("why_earlier") else why
 
 
 def resources(group: Mapping[str, Any]) -> str:

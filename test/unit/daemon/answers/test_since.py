@@ -51,8 +51,8 @@ def test_what_was_so_before_this_host_joined_is_not_given_the_time_of_that(tmp_p
     def shown() -> str:
         entry = {"state": "online", "owner": "n1", "why": "chosen", **told.told(94, "web")}
         return " ".join(group_rows({"groups": {"web": entry}})[0])
-    assert ">84 s" in shown() and "chosen (before " in shown()
+    assert ">84 s" in shown() and shown().endswith("chosen")
     told.follow(20, {"web": GroupEntry("online", "n1", 4, why="db does not answer")})
-    assert ">84 s" in shown() and "before" not in shown()
+    assert ">84 s" in shown() and "chosen (" in shown()
     told.follow(30, {"web": GroupEntry("online", "n2", 5)})
     assert " 64 s" in shown()
