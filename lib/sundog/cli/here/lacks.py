@@ -1,6 +1,6 @@
 """What this host lacks to be a node of a configured cluster. Nothing is changed, no fence device asked."""
 import os
-from typing import Callable, List, Optional
+from typing import List, Optional
 
 from sundog.config.model import Cluster, DiskHolder, LanLink, PassiveHolder, SerialLink, WitnessHolder
 from sundog.config.sections.paths import Link, address_on
@@ -35,24 +35,16 @@ def objections(cluster: Cluster) -> List[str]:
 
 def message_objections(cluster: Cluster) -> List[str]:
     """What alerts and cluster links need on every host: their packages, passwords and keys."""
+    from sundog import alert
     from sundog.errors import ConfigProblem
-    from sundog.kinds import ALERTS
-    from sundog.link.key import load_key, password_of
-    from sundog.monitor.parts.words import Secret
-
-    def unreadable(what: str, read: Callable[[str], object], path: str) -> List[str]:
-        try:
-            read(path)
-        except ConfigProblem as error:
-            return [f"{what}: {error}"]
-        return []
-    found = []
-    for name, alert in cluster.alerts.items():
-        found += [f"alert {name}: {problem}" for problem in ALERTS.lacking(alert.type)]
-        found += [text for word in alert.params if isinstance(word, Secret)
-                  for text in unreadable(f"alert {name}", password_of, word)]
+    from sundog.link.key import load_key
+    found = [f"alert {name}: {text}" for name, one in cluster.alerts.items()
+             for text in alert.lacks(one.type, one.params)]
     for name, link in cluster.cluster_links.items():
-        found += unreadable(f"cluster link {name}", load_key, link.key_file)
+        try:
+            load_key(link.key_file)
+        except ConfigProblem as error:
+            found.append(f"cluster link {name}: {error}")
     return found
 
 
