@@ -1,5 +1,5 @@
 """The errors that an operator reads: what happened, on which object, what to do about it."""
-from typing import Optional
+from __future__ import annotations
 
 
 class SundogError(Exception):
@@ -9,7 +9,7 @@ class SundogError(Exception):
     possible; `said` is the last line the command behind it printed, if there was one.
     """
 
-    def __init__(self, what: str, remedy: str = "", said: Optional[str] = None) -> None:
+    def __init__(self, what: str, remedy: str = "", said: str | None = None) -> None:
         super().__init__(what)
         self.what = what
         self.remedy = remedy

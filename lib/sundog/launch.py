@@ -1,10 +1,23 @@
 """Runs a module as `python -m` does, but never one of the current folder: python -I launch.py -m MODULE [ARGUMENT…].
 
-`python -m` looks there first, and -P, which forbids it, is not known before Python 3.11.
+`python -m` looks there first, and -P, which forbids it, is not known before Python 3.11. runpy is not used: its own
+imports take as long as Python's start.
 """
 import sys
 from os.path import abspath, dirname
-from runpy import run_module
+
+
+def run(name: str) -> None:
+    package = name.rpartition(".")[0]
+    path = __import__(package, fromlist=["__path__"]).__path__ if package else None
+    spec = next(filter(None, (finder.find_spec(name, path) for finder in sys.meta_path)), None)
+    if spec is None or spec.submodule_search_locations is not None:
+        sys.exit(f"sundog: there is no module {name} to run")
+    main = type(sys)("__main__")
+    vars(main).update(__file__=spec.origin, __package__=package, __spec__=spec, __loader__=spec.loader)
+    sys.modules["__main__"], sys.argv[0] = main, str(spec.origin)
+    exec(spec.loader.get_code(name), vars(main))        # type: ignore[union-attr]
+
 
 if __name__ == "__main__":
     if len(sys.argv) < 3 or sys.argv[1] != "-m":
@@ -12,4 +25,4 @@ if __name__ == "__main__":
     sys.path.insert(0, dirname(dirname(abspath(__file__))))
     module = sys.argv[2]
     del sys.argv[1:3]
-    run_module(module, run_name="__main__", alter_sys=True)
+    run(module)

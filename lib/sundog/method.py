@@ -4,18 +4,26 @@ A start asks the coordinator for the permit first and refuses without it, howeve
 outcome goes to the coordinator at once. Exit status, as svc.startd reads it: 0, 95 not permitted, 96 wrong
 configuration, 100 not enough privileges; anything else is tried again. What went wrong is one line on stderr, which is
 the instance's log.
+
+Every move waits for these processes, so a group's own method imports neither typing nor the catalogue of types.
 """
+from __future__ import annotations
+
+import gc
 import os
 import sys
 import time
-from typing import Any, Dict, Optional, Sequence
 
-from sundog.control.client import CONTROL, STRETCH, Connection
+from sundog.control.connection import CONTROL, STRETCH, Connection
 from sundog.errors import ConfigProblem, NotPermitted, SundogError
-from sundog.kinds import Condition, Permit, defect
-from sundog.resource import module
 from sundog.solaris.log import harmless, log
 from sundog.words import made, pairs
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any, Sequence
+
+    from sundog.kinds import Permit
 
 OK, AGAIN, NOT_PERMITTED, MISCONFIGURED, UNPRIVILEGED = 0, 1, 95, 96, 100
 #: A coordinator that was killed is back within a second; a start waits for it, a stop does not.
@@ -38,9 +46,9 @@ class Coordinator:
 
     def __init__(self, path: str) -> None:
         self.path = path
-        self.connection: Optional[Connection] = None
+        self.connection: Connection | None = None
 
-    def ask(self, request: Dict[str, Any], within_s: float) -> Dict[str, Any]:
+    def ask(self, request: dict[str, Any], within_s: float) -> dict[str, Any]:
         """The answer to a request. Waits up to `within_s` for a coordinator to be there. Raises CoordinatorSilent."""
         deadline = time.monotonic() + within_s
         while True:
@@ -56,7 +64,7 @@ class Coordinator:
                                             "svcs -x svc:/system/sundog/coordinator:default") from None
             time.sleep(LOOK_EACH_S)
 
-    def exchange(self, request: Dict[str, Any]) -> Dict[str, Any]:
+    def exchange(self, request: dict[str, Any]) -> dict[str, Any]:
         if self.connection is None:
             self.connection = Connection(self.path, ANSWER_WITHIN_S)
         self.connection.say(request)
@@ -71,12 +79,12 @@ class Coordinator:
 class Method:
     """One call of svc.startd for one instance."""
 
-    def __init__(self, coordinator: Coordinator, type_name: str, given: Dict[str, str], fmri: str) -> None:
+    def __init__(self, coordinator: Coordinator, type_name: str, given: dict[str, str], fmri: str) -> None:
         self.coordinator = coordinator
         self.type_name = type_name
         self.about = {"fmri": fmri, "group": given.pop("group", ""), "resource": given.pop("resource", "")}
         self.given = given
-        self.known: Dict[str, str] = {}                 # by what the coordinator tells it from others of its name
+        self.known: dict[str, str] = {}                 # by what the coordinator tells it from others of its name
 
     def host(self) -> Any:
         """With the group's stretch, which lies in a file because a stop works without a coordinator."""
@@ -91,9 +99,10 @@ class Method:
         answer = self.coordinator.ask({"op": "permit", **self.about}, WAIT_FOR_COORDINATOR_S)
         if answer.get("ok") is not True:
             raise NotPermitted(str(answer.get("error", "no permit")), str(answer.get("remedy", "")))
-        permit = Permit(int(answer["epoch"]), answer["force"] is True, str(answer["why"]),
-                        answer.get("known") or {})
         if self.type_name != "group":
+            from sundog.kinds import Permit
+            permit = Permit(int(answer["epoch"]), answer["force"] is True, str(answer["why"]),
+                            answer.get("known") or {})
             kind = module(self.type_name)
             params = made(kind.Params, self.given)
             kind.start(self.host(), params, permit)
@@ -106,13 +115,14 @@ class Method:
 
     def probe(self) -> None:
         """Print the state; raises NotOnline unless it is online, SundogError when it cannot be told."""
+        from sundog.kinds import Condition
         kind = module(self.type_name)
         state = kind.probe(host(), made(kind.Params, self.given))
         sys.stdout.write(harmless(f"{state}\n"))
         if state.condition is not Condition.ONLINE:
             raise NotOnline(f"{self.type_name} is {state}")
 
-    def tell(self, method: str, error: Optional[SundogError]) -> bool:
+    def tell(self, method: str, error: SundogError | None) -> bool:
         """The outcome. A stop works without a coordinator too, and svc.startd knows the outcome anyhow.
 
         False: the coordinator wants a method that has failed not to be tried again.
@@ -130,7 +140,7 @@ class Method:
         return answer.get("again") is not False
 
 
-def identity(kind: Any, params: Any, permit: Permit) -> Dict[str, str]:
+def identity(kind: Any, params: Any, permit: Permit) -> dict[str, str]:
     """What tells the thing that was started from others of its name, unless the cluster knows it already."""
     things = [f"{word.exclusive} {word.identity}" for word in params if getattr(word, "exclusive", "")]
     if not hasattr(kind, "known") or all(thing in permit.known for thing in things):
@@ -140,6 +150,11 @@ def identity(kind: Any, params: Any, permit: Permit) -> Dict[str, str]:
     except SundogError as error:
         say(f"it is started, and by what to know it again could not be found out: {error}")
         return {}
+
+
+def module(type_name: str) -> Any:
+    from sundog import resource
+    return resource.module(type_name)
 
 
 def host() -> Any:
@@ -169,6 +184,7 @@ def carry_out(method: Method, name: str) -> int:
     except OSError as error:
         status, wrong = AGAIN, SundogError(f"{name} method: {error}")
     except Exception as error:  # noqa: BLE001 (the coordinator must hear of a type's defect too)
+        from sundog.kinds import defect
         status, wrong = AGAIN, defect(method.type_name, error)
     if wrong is not None and not isinstance(wrong, NotOnline):
         say(f"{name} method of {method.about['fmri'] or method.type_name}: {wrong}")
@@ -192,4 +208,6 @@ def main(arguments: Sequence[str], control: str = CONTROL) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    ended = main(sys.argv[1:])
+    gc.freeze()                         # SMF waits while Python looks for garbage at its end
+    sys.exit(ended)

@@ -4,17 +4,20 @@ svc.startd puts the values in by its tokens and quotes them for the shell, excep
 expand them; those travel as %XX. An empty value means that the parameter is absent. Each item of a list ends with a
 comma, and is written so as well.
 """
-from functools import lru_cache
-from typing import Any, Callable, Dict, Mapping, Sequence, Type, TypeVar, get_args, get_origin, get_type_hints
+from __future__ import annotations
 
 from sundog.errors import ConfigProblem
+
+TYPE_CHECKING = False                   # a group's method needs `pairs` alone, and starts sooner without typing
+if TYPE_CHECKING:
+    from typing import Any, Mapping, Sequence, TypeVar
+    P = TypeVar("P")
 
 EXPANDED_BY_SHELL = "%$*?[]{}~#!"
 AGAIN = "sundog apply the configuration again"
 
-P = TypeVar("P")
-#: The monitor asks at each look.
-_kinds: Callable[[Any], Dict[str, Any]] = lru_cache(None)(get_type_hints)
+#: The annotations of each class of parameters; the monitor asks at each look.
+_kinds: dict[type, dict[str, Any]] = {}
 
 
 def encoded(text: str, odd: str = EXPANDED_BY_SHELL) -> str:
@@ -38,6 +41,7 @@ def text_of(value: Any) -> str:
 
 def value_of(annotation: Any, text: str) -> Any:
     """`text` as the kind of word that an annotation names: Annotated, Optional, a list. Raises ValueError."""
+    from typing import get_args, get_origin
     within = get_args(annotation)
     if not within:
         return annotation(text)
@@ -46,9 +50,9 @@ def value_of(annotation: Any, text: str) -> Any:
     return value_of(within[0], text)
 
 
-def pairs(words: Sequence[str]) -> Dict[str, str]:
+def pairs(words: Sequence[str]) -> dict[str, str]:
     """name -> value of those that are not empty. Raises ConfigProblem."""
-    found: Dict[str, str] = {}
+    found: dict[str, str] = {}
     for word in words:
         name, equals, value = word.partition("=")
         if not equals:
@@ -62,9 +66,12 @@ def pairs(words: Sequence[str]) -> Dict[str, str]:
     return found
 
 
-def made(params: Type[P], given: Mapping[str, str]) -> P:
+def made(params: type[P], given: Mapping[str, str]) -> P:
     """Parameters of a type from their texts, which the configuration has checked. Raises ConfigProblem."""
-    kinds = _kinds(params)
+    if params not in _kinds:
+        from typing import get_type_hints
+        _kinds[params] = get_type_hints(params)
+    kinds = _kinds[params]
     try:
         return params(**{name: value_of(kinds[name], text) for name, text in given.items()})
     except (KeyError, TypeError):

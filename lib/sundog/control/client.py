@@ -2,18 +2,16 @@
 
 Blocking; a Control is a place, not a connection: every question opens its own.
 """
-import json
 import os
-import socket
 import time
+from _socket import timeout
 from typing import Any, Callable, Dict, Iterator, Optional, Tuple
 
 from sundog.control.asker import asker
+from sundog.control.connection import CONTROL as CONTROL
+from sundog.control.connection import Connection, HungUp, NoAnswer
 from sundog.errors import SundogError
 
-CONTROL = "/var/run/sundog/control"
-#: Beside the socket while time-outs are stretched: a line "GROUP FACTOR" for each.
-STRETCH = "stretch"
 TEST_S = 660.0                          # the longest timeout of a fence device, and some
 WORD_EACH_S = 1.0
 ANSWER_S = 30.0                         # a request may wait for an election, an apply for its agreement
@@ -36,55 +34,6 @@ class NoDaemon(SundogError):
 
 class Refused(SundogError):
     """The daemon, or the leader behind it, said no."""
-
-
-class HungUp(OSError):
-    """The coordinator has closed the connection."""
-
-
-class NoAnswer(HungUp):
-    """What came is no JSON object: another program's socket, perhaps."""
-
-
-class Connection:
-    """Objects out, objects in. All raise OSError as the socket does; TimeoutError's kin is socket.timeout."""
-
-    def __init__(self, path: str, within_s: Optional[float]) -> None:
-        self._rest = b""
-        self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
-        self._socket.settimeout(within_s)
-        try:
-            self._socket.connect(path)
-        except OSError:
-            self.close()
-            raise
-
-    def say(self, request: Dict[str, Any]) -> None:
-        self._socket.sendall(json.dumps(request).encode() + b"\n")
-
-    def hear(self, within_s: Optional[float]) -> Dict[str, Any]:
-        """The next object; None: wait for ever. Raises HungUp, NoAnswer, socket.timeout, which loses nothing."""
-        self._socket.settimeout(within_s)
-        parts = [self._rest]
-        while b"\n" not in parts[-1]:
-            try:
-                parts.append(self._socket.recv(65536))
-            except OSError:
-                self._rest = b"".join(parts)
-                raise
-            if not parts[-1]:
-                raise HungUp("it hung up")
-        line, _, self._rest = b"".join(parts).partition(b"\n")
-        try:
-            told = json.loads(line)
-        except ValueError:
-            told = None
-        if not isinstance(told, dict):
-            raise NoAnswer(f"this is not an answer: {line[:60]!r}")
-        return told
-
-    def close(self) -> None:
-        self._socket.close()
 
 
 class Lines:
@@ -112,7 +61,7 @@ class Lines:
         assert self._connection is not None
         try:
             answer = self._connection.hear(within_s)
-        except socket.timeout:
+        except timeout:
             return None
         except NoAnswer as error:
             raise NoDaemon(f"{self.path}: {error}", "is it Sundog's socket?") from error

@@ -6,7 +6,7 @@ from typing import Dict, Optional, Tuple
 
 from sundog.config.install import write_whole
 from sundog.config.model import Cluster
-from sundog.control.client import STRETCH
+from sundog.control.connection import STRETCH
 from sundog.core.ledger.timeouts import factor
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.groups.host import Surroundings
