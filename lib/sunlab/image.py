@@ -80,6 +80,7 @@ def _install_lab(image: Path) -> None:
     for path, name in COMMANDS.items():
         if (HERE / f"commands/{name}.py").exists():
             script(image / path, LAUNCHER.format(python=SYSTEM_PYTHON, name=name))
+    _add_door_client(image)
     for name in ("zpool", "zfs"):
         real = image / f"usr/lib/sunlab/zfs-fuse/{name}"
         real.parent.mkdir(parents=True, exist_ok=True)
@@ -89,6 +90,19 @@ def _install_lab(image: Path) -> None:
     shutil.copy2("/usr/bin/pgrep", image / "usr/lib/sunlab/procps/pgrep")
     (image / "usr/sbin/sh").symlink_to("/usr/bin/dash")
     precompile(SYSTEM_PYTHON, image / "usr/lib/sunlab/lib")
+
+
+def _add_door_client(image: Path) -> None:
+    """Where there is a compiler, the most frequent commands start as fast as on Solaris: see smf/client.c."""
+    client = image / "usr/lib/sunlab/door-client"
+    if not shutil.which("gcc") or not os.path.exists("/usr/include/stdio.h"):
+        return
+    subprocess.run(["gcc", "-Wall", "-o", str(client), str(HERE / "smf/client.c")], check=True)
+    (image / "usr/lib/sunlab/commands").mkdir()
+    for path, name in COMMANDS.items():
+        if name in ("svcs", "svcprop", "svcadm"):
+            (image / path).rename(image / "usr/lib/sunlab/commands" / name)
+            os.link(client, image / path)
 
 
 def add_platform(platform: str, layer: Path) -> None:
