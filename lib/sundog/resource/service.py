@@ -33,9 +33,8 @@ def in_smf(p: Params) -> Mapping[str, Mapping[str, str]]:
     optional_all, since its own start method is what enables that service; on errors only, since its stop method is
     what disables it.
     """
-    from sundog.resource.parts.instances import quoted
     return {"service dependency": {"grouping": "astring: optional_all", "restart_on": "astring: error",
-                                   "type": "astring: service", "entities": f"fmri: {quoted(p.fmri)}"}}
+                                   "type": "astring: service", "entities": f'fmri: "{p.fmri}"'}}
 
 
 def start(host: Host, p: Params, permit: Permit) -> None:

@@ -8,7 +8,7 @@ import time
 from typing import Callable, FrozenSet, Mapping, NamedTuple, Optional, Sequence, Union
 
 from sundog.fence.parts.device import FenceFailed
-from sundog.fence.scsi import each, left, refuse_strangers
+from sundog.fence.parts.disks import each, left, refuse_strangers
 from sundog.solaris.run import Run, run
 from sundog.solaris.sgpersist import REGISTRANTS_ONLY, Conflict, Disk, Reservation
 
