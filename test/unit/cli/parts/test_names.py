@@ -11,7 +11,7 @@ from sundog.cli.main import sundog
 from unit.cli.test_commands import coordinator  # noqa: F401 (a fixture)
 from unit.coordinator import group, status
 
-TOP = Path(__file__).parents[3]
+TOP = Path(__file__).parents[4]
 
 
 @pytest.mark.parametrize(("words", "expected"), [
