@@ -1,0 +1,53 @@
+"""Inside a floor, too, imports run one way; and what is no Python, or is a test, keeps to the same sizes."""
+import ast
+import re
+from collections import Counter, defaultdict
+from graphlib import TopologicalSorter
+from os.path import commonprefix
+from pathlib import Path
+from typing import Dict, Iterator, Set, Tuple
+
+TOP = Path(__file__).parents[2]
+LIB = TOP / "lib"
+#: Here only the files are in order, not the folders that they lie in.
+BY_FILES = ("cli", "console", "daemon")
+Place = Tuple[str, ...]
+
+
+def imported(text: bytes) -> Iterator[Tuple[str, str]]:
+    """Each name with its module, also those in functions: one of the two is a file."""
+    for statement in re.findall(rb"(?m)^ *(from sundog\S* import (?:\([^)]*\)|.*)|import sundog.*)", text):
+        node = ast.parse(statement).body[0]
+        if isinstance(node, ast.ImportFrom):
+            yield from ((f"{node.module}.{one.name}", str(node.module)) for one in node.names)
+        elif isinstance(node, ast.Import):
+            yield from ((one.name, one.name) for one in node.names)
+
+
+def room(file: Place, beside: Place) -> Place:
+    """The largest folder that has `file` and not `beside`, else the file itself."""
+    shared = len(commonprefix([file, beside]))
+    return file if shared > 1 and file[1] in BY_FILES else file[:shared + 1]
+
+
+def test_no_arrow_runs_back_between_the_files_and_folders_of_any_folder() -> None:
+    places = (path.relative_to(LIB).parts for path in (LIB / "sundog").rglob("*.py"))
+    files = {".".join(file).removesuffix(".py").removesuffix(".__init__"): file for file in places}
+    arrows: Dict[Place, Set[Place]] = defaultdict(set)
+    for file in files.values():
+        for name, module in imported(LIB.joinpath(*file).read_bytes()):
+            other = files.get(name) or files[module]
+            if other != file:
+                arrows[room(file, other)].add(room(other, file))
+    assert arrows
+    TopologicalSorter(arrows).prepare()         # CycleError names the circle
+
+
+def test_no_script_or_style_of_the_console_has_more_than_400_lines() -> None:
+    assert [path.name for kind in ("js", "css", "html") for path in LIB.rglob(f"*.{kind}")
+            if path.read_bytes().count(b"\n") > 400] == []
+
+
+def test_no_folder_of_tests_has_more_than_20_files_whatever_its_name() -> None:
+    counts = Counter(path.parent.relative_to(TOP) for path in (TOP / "test").rglob("*.py"))
+    assert {folder: count for folder, count in counts.items() if count > 20} == {}
