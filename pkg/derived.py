@@ -80,11 +80,16 @@ def within(page: Path, mark: str, lines: Iterator[str]) -> str:
 
 
 def operations() -> Iterator[str]:
-    yield "| op | from | right | words | answer, beside `ok` |"
-    yield "| --- | --- | --- | --- | --- |"
+    yield "| op | from | right | needed words | optional words | answer, beside `ok` |"
+    yield "| --- | --- | --- | --- | --- | --- |"
     for name, one in OPERATIONS.items():
-        words = ", ".join(f"`{key}`{described(word)}" for key, word in one.words.items())
-        yield f"| `{name}` | {one.who} | {one.right} | {words or '–'} | {one.answer} |"
+        needed = named({key: word for key, word in one.words.items() if word.default is NEEDED})
+        optional = named({key: word for key, word in one.words.items() if word.default is not NEEDED})
+        yield f"| `{name}` | {one.who} | {one.right} | {needed} | {optional} | {one.answer} |"
+
+
+def named(words: Dict[str, Word]) -> str:
+    return ", ".join(f"`{key}`{described(word)}" for key, word in words.items()) or "–"
 
 
 def described(word: Word) -> str:
@@ -93,7 +98,6 @@ def described(word: Word) -> str:
              "real": ["number"], "list": ["list"]}
     said = kinds[word.kind]
     said += [" or ".join(word.allowed)] if word.allowed else []
-    said += [] if word.default is NEEDED else ["may be left out"]
     return f" ({', '.join(said)})" if said else ""
 
 

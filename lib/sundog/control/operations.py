@@ -152,11 +152,8 @@ OPERATIONS: Dict[str, Operation] = {
                             'answered or timed out'),
     "watched": Operation(MONITOR, ROOT, {}, (
         '`"watched": {"node", "groups": {G: {"epoch", "run", "resources": {R: {"type", "params": {NAME: TEXT}, '
-        '"every_s", "within_s", "needs"}}}}}`, now and at every change. Only groups that are online here; `run` grows '
-        'each time that one is so anew; `params` as in its SMF instance. A group with monitors has `"monitors": '
-        '{M: {…}}` besides, each as a resource, with `tries` and `start_wait_s`. When SMF starts a resource again, '
-        '`run` grows too; `"first_run"` keeps what it was, and `"again": {NAME: RUN}` names whom that '
-        'concerns'), follows=True),
+        '"every_s", "within_s", "needs"}}}}}`, now and at every change, of the groups that are online here'),
+        follows=True),
     "found": Operation(MONITOR, ROOT, {
         "group": TEXT, "epoch": Word("number"), "resource": TEXT, "state": Word(allowed=("good", "bad", "unknown")),
         "said": ABSENT, "cure": Word(default="restart", allowed=("restart", "move", "reset")), "warning": ABSENT,
