@@ -1,12 +1,17 @@
 """The manual stays readable and whole: short paragraphs, links that lead somewhere, no page that nobody finds."""
 import re
+import shlex
 from pathlib import Path
 
+import click
 import pytest
+
+from sundog.cli.main import sundog
 
 TOP = Path(__file__).parents[2]
 PAGES = [TOP / "README.md", *sorted((TOP / "docs").rglob("*.md"))]
 FOR_OPERATORS = [page for page in PAGES if page.parent.name != "developer" or page.name == "timing.md"]
+TASKS = dict(re.findall(r"(?ms)^## (.*?)\n(.*?)(?=^## |\Z)", (TOP / "docs/tasks.md").read_text(encoding="utf-8")))
 
 
 def named(page):
@@ -26,10 +31,44 @@ def anchors(page):
     return {re.sub(r"[^\w -]", "", one).lower().replace(" ", "-") for one in re.findall(r"(?m)^#+ (.*)", prose(page))}
 
 
-@pytest.mark.parametrize("page", FOR_OPERATORS, ids=named)
-def test_no_paragraph_has_more_than_60_words(page):
-    paragraphs = re.split(r"\n\n|\n *(?:[*-]|\d+\.) ", re.sub(r"(?m)^ *[|#].*", "", prose(page)))
-    assert [one.strip()[:70] for one in paragraphs if len(re.findall(r"\S*\w\S*", one)) > 60] == []
+def paragraphs(page):
+    """An item of a list is one, and so is a cell of a table."""
+    text, row = prose(page), r"(?m)^ *\|.*"
+    cells = [cell for line in re.findall(row, text) for cell in re.split(r"(?<!\\)\|", line)]
+    return cells + re.split(r"\n\n|\n *(?:[*-]|\d+\.) ", re.sub(row + "|^#+ .*", "", text))
+
+
+def parse(command, words):
+    """Raises click.UsageError for a subcommand or an option that there is not. Nothing is run."""
+    context = click.Context(command)
+    _, rest, _ = command.make_parser(context).parse_args(words)
+    if isinstance(command, click.Group):
+        _, below, rest = command.resolve_command(context, rest)
+        parse(below, rest)
+    else:
+        assert not rest, f"too many operands: {rest}"
+
+
+@pytest.mark.parametrize("page", [page for page in PAGES if page.name != "measurements.md"], ids=named)
+def test_no_paragraph_has_more_than_60_words_or_120_for_developers(page):
+    most = 60 if page in FOR_OPERATORS else 120
+    assert [one.strip()[:70] for one in paragraphs(page) if len(re.findall(r"\S*\w\S*", one)) > most] == []
+
+
+def test_a_task_begins_with_its_commands_and_has_at_most_eight_lines():
+    assert TASKS
+    assert [task for task, text in TASKS.items()
+            if not text.startswith("\n```\n") or len(re.findall(r"(?m)^(?!```).+", text)) > 8] == []
+
+
+def test_the_commands_of_the_tasks_are_there_with_their_options():
+    for line in re.findall(r"(?m)^sundog (.*)", "".join(TASKS.values())):
+        parse(sundog, shlex.split(line, comments=True))
+
+
+def test_no_page_cites_an_issue_or_a_commit():
+    cited = r"(?i)\b(?:issue|pull request|ticket) #?\d+|(?<![\w&/])#\d+\b(?!-)|\bcommit `?[0-9a-f]{7,}"
+    assert [(named(page), one) for page in PAGES for one in re.findall(cited, prose(page))] == []
 
 
 @pytest.mark.parametrize("page", PAGES, ids=named)
