@@ -79,6 +79,7 @@ class Execution:
         self._sweeps: Dict[str, asyncio.Lock] = {}      # a stop that overtakes another waits for its direct stops
         self._look: Optional[asyncio.TimerHandle] = None
         self._looking = False
+        self._rested_at = 0.0                           # a pause as long as a look leaves the processor to methods
         self._again = False
         self._step = 0
         self._wonder_until = 0.0
@@ -294,7 +295,7 @@ class Execution:
         if self._looking:
             self._again = self._again or delay_s < LOOK_EACH_S
             return
-        at = self.loop.time() + delay_s
+        at = max(self.loop.time() + delay_s, self._rested_at)
         if self._look is not None:
             if self._look.when() <= at:
                 return
@@ -318,6 +319,7 @@ class Execution:
             self._trouble = ""
             self._seen(began_at, states)
         self._looking = False
+        self._rested_at = self.loop.time() + min(self.loop.time() - began_at, LOOK_EACH_S)
         self._look_in(self._next_look_s())
 
     def _seen(self, began_at: float, states: Mapping[str, Seen]) -> None:
