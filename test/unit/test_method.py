@@ -216,6 +216,13 @@ def test_a_method_imports_only_what_its_type_needs() -> None:
     assert done.stdout == "\n"
 
 
+def test_the_method_of_a_group_imports_next_to_nothing(coordinator, tmp_path):
+    code = (f"import sys, sundog.method; print(sundog.method.main(['group', 'start'], '{tmp_path}/control'),"
+            " *sorted(set(sys.modules) & {'typing', 'json', 're', 'enum', 'socket', 'sundog.kinds'}))")
+    done = subprocess.run([sys.executable, "-S", "-c", code], capture_output=True, text=True, check=True)
+    assert done.stdout == "0\n"
+
+
 @pytest.mark.parametrize("stretched, status", [("web", 0), ("db", 1)])
 def test_a_method_has_more_time_while_its_own_group_is_stretched(coordinator, tmp_path, stretched, status):
     (tmp_path / "stretch").write_text(f"{stretched} 100.0\n")

@@ -7,7 +7,7 @@ import threading
 import time
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
-from sundog.control.client import Connection, HungUp
+from sundog.control.connection import Connection, HungUp
 
 ANSWER_WITHIN_S = 30.0
 #: A coordinator that was restarted is back within a second; one that is disabled is not worth more looks than that.

@@ -1,0 +1,37 @@
+"""The lean JSON of a connection is that of the json module."""
+import json
+import subprocess
+import sys
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from sundog.control.connection import NoAnswer, line_of, object_in
+
+VALUES = st.recursive(st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False) | st.text(),
+                      lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(), inner, max_size=3),
+                      max_leaves=8)
+NO_OBJECTS = [b"", b"220 ready", b"[1]", b'{"ok": true} and more', b'{"ok": ', b'{"ok": "\\x"}', b'{"\xff": 1}']
+
+
+@settings(derandomize=True, max_examples=60)
+@given(st.dictionaries(st.text(), VALUES, max_size=3))
+def test_objects_are_written_and_read_as_json_does(told):
+    assert line_of(told) == json.dumps(told).encode() + b"\n"
+    assert object_in(line_of(told)) == object_in(json.dumps(told, ensure_ascii=False).encode()) == told
+
+
+@pytest.mark.parametrize("line", NO_OBJECTS)
+def test_what_is_no_object_is_no_answer(line):
+    with pytest.raises(NoAnswer):
+        object_in(line)
+
+
+def test_it_is_so_too_where_json_was_never_imported():
+    code = ("import sys; from sundog.control.connection import NoAnswer, object_in\n"
+            f"for line in {NO_OBJECTS}:\n"
+            "    try: object_in(line)\n"
+            "    except NoAnswer: print('refused')\n")
+    done = subprocess.run([sys.executable, "-S", "-c", code], capture_output=True, text=True, check=True)
+    assert done.stdout.split() == ["refused"] * len(NO_OBJECTS)
