@@ -4,8 +4,6 @@ Sources: unshare(2), setns(2), mount(2), umount2(2), pivot_root(2), reboot(2), s
 """
 import ctypes
 import os
-from contextlib import contextmanager
-from typing import Iterator
 
 _libc = ctypes.CDLL(None, use_errno=True)
 
@@ -28,17 +26,20 @@ def unshare(flags: int) -> None:
     _checked(_libc.unshare(flags), "unshare")
 
 
-@contextmanager
-def in_network(netns: str) -> Iterator[None]:
+class in_network:
     """This thread is in that network namespace (a path) for a while; sockets made in it stay in it."""
-    own, other = os.open("/proc/thread-self/ns/net", os.O_RDONLY), os.open(netns, os.O_RDONLY)
-    try:
-        _checked(_libc.setns(other, CLONE_NEWNET), f"setns {netns}")
-        yield
-    finally:
-        _checked(_libc.setns(own, CLONE_NEWNET), "setns")
-        os.close(own)
-        os.close(other)
+
+    def __init__(self, netns: str) -> None:
+        self._netns = netns
+
+    def __enter__(self) -> None:
+        with open(self._netns, "rb") as other:
+            self._own = open("/proc/thread-self/ns/net", "rb")
+            _checked(_libc.setns(other.fileno(), CLONE_NEWNET), f"setns {self._netns}")
+
+    def __exit__(self, *_: object) -> None:
+        with self._own:
+            _checked(_libc.setns(self._own.fileno(), CLONE_NEWNET), "setns")
 
 
 def mount(source: str, target: str, kind: str = "", flags: int = 0, options: str = "") -> None:

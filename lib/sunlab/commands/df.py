@@ -1,11 +1,10 @@
 """df(8): free space of what is mounted, with -F -h -k -l -n -t -b -e -a -Z; the other options are not modelled."""
 from __future__ import annotations
 
-import getopt
 import os
 import sys
 
-from sunlab import platform
+from sunlab import getopt, platform
 from sunlab.fs import table, usage, vfstab
 
 USAGE = "Usage: df [-F FSType] [-abeghklntVvZ] [-o FSType-specific_options] [directory | block_device | resource]\n"

@@ -1,10 +1,10 @@
 """fsck(8): the generic half (cmd/fs.d/fsck.c); type ufs is sunlab.fs.check."""
 from __future__ import annotations
 
-import getopt
 import os
 import sys
 
+from sunlab import getopt
 from sunlab.fs import check, vfstab
 
 USAGE = """Usage:

@@ -1,12 +1,11 @@
 """mount(8): what is mounted, and the generic half of mounting; types are in sunlab.fs (cmd/fs.d/mount.c)."""
 from __future__ import annotations
 
-import getopt
 import os
 import sys
 import time
 
-from sunlab import linux
+from sunlab import getopt, linux
 from sunlab.fs import options, table, vfstab
 
 USAGE = """Usage:

@@ -1,9 +1,9 @@
 """mountall(8): checks and mounts what vfstab has as mounted at boot: -F TYPE, -l (local ones), -r (remote ones)."""
 from __future__ import annotations
 
-import getopt
 import sys
 
+from sunlab import getopt
 from sunlab.commands import fsck, mount
 from sunlab.fs import check, table, vfstab
 

@@ -1,11 +1,10 @@
 """newfs(8): a new UFS on a disk, which in the lab is an ext4. Geometry is shown as of a disk with an EFI label."""
 from __future__ import annotations
 
-import getopt
 import os
 import sys
 
-from sunlab import spawn
+from sunlab import getopt, spawn
 from sunlab.fs import superblock, table
 
 USAGE = """usage: newfs [ -v ] [ mkfs-options ] raw-special-device

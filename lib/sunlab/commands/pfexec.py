@@ -8,7 +8,7 @@ import socket
 import struct
 import sys
 
-from sunlab.rbac.pfexecd import DOOR
+from sunlab.rbac.door import DOOR
 
 PASSED_ON = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT, signal.SIGUSR1, signal.SIGUSR2)
 

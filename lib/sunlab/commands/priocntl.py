@@ -1,7 +1,8 @@
 """priocntl(1), -s alone: scheduling parameters of processes, and of the classes RT, TS, FX and FSS."""
-import getopt
 import os
 import sys
+
+from sunlab import getopt
 
 #: What each class takes beside -c, -i and -s (priocntl/{rt,ts,fx,fss}priocntl.c), and its class here.
 CLASSES = {"RT": ("p:t:r:q:", os.SCHED_RR), "TS": ("m:p:", os.SCHED_OTHER), "FX": ("m:p:t:r:", os.SCHED_OTHER),

@@ -1,10 +1,10 @@
 """share and unshare(8) for NFS and SMB: rows of sharetab (sharemgr, sa_legacy_share). Nothing is served."""
 from __future__ import annotations
 
-import getopt
 import os
 import sys
 
+from sunlab import getopt
 from sunlab.storage import shares
 
 USAGE = "usage: share [-F fstype] [-p] [-o optionlist][-d description] [pathname [resourcename]]\n"

@@ -4,10 +4,10 @@ Options are not modelled. As on Solaris a file that does not exist is not made.
 """
 from __future__ import annotations
 
+import _signal  # type: ignore[import-not-found]
+import _socket
 import os
 import select
-import signal
-import socket
 import sys
 import time
 
@@ -24,7 +24,7 @@ def main(argv: list[str]) -> int:
         return 1
     if os.path.exists(DOOR):
         os.unlink(DOOR)
-    door = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+    door = _socket.socket(_socket.AF_UNIX, _socket.SOCK_DGRAM)
     door.bind(DOOR)
     os.chmod(DOOR, 0o666)
     if os.fork():
@@ -35,11 +35,11 @@ def main(argv: list[str]) -> int:
     return 0
 
 
-def serve(door: socket.socket) -> None:
-    wire = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+def serve(door: _socket.socket) -> None:
+    wire = _socket.socket(_socket.AF_INET, _socket.SOCK_DGRAM)
     woken, wake = os.pipe2(os.O_NONBLOCK | os.O_CLOEXEC)
-    signal.set_wakeup_fd(wake)
-    signal.signal(signal.SIGHUP, lambda *_: None)
+    _signal.set_wakeup_fd(wake)
+    _signal.signal(_signal.SIGHUP, lambda *_: None)
     chosen = read()
     while True:
         ready = select.select([door.fileno(), woken], [], [])[0]
@@ -61,7 +61,7 @@ def read() -> list[conf.Rule]:
     return found
 
 
-def deliver(message: Message, chosen: list[conf.Rule], wire: socket.socket) -> None:
+def deliver(message: Message, chosen: list[conf.Rule], wire: _socket.socket) -> None:
     line = message.line(time.strftime("%b %e %H:%M:%S"), os.uname().nodename)
     for rule in chosen:
         if not rule.takes(message.facility, message.level):

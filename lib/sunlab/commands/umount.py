@@ -3,12 +3,11 @@ from __future__ import annotations
 
 import errno
 import fcntl
-import getopt
 import os
 import struct
 import sys
 
-from sunlab import linux
+from sunlab import getopt, linux
 from sunlab.fs import table
 from sunlab.storage.mounts import Served
 

@@ -5,7 +5,8 @@ import sys
 from typing import Dict, List
 
 from sunlab.rbac import records
-from sunlab.rbac.database import FILES, has_account, lines_of, load
+from sunlab.rbac.database import has_account, load
+from sunlab.rbac.files import FILES, lines_of
 
 OPTIONS = "A:P:R:K:u:g:c:d:s:m"
 FIRST_UID = 100

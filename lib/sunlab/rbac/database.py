@@ -2,34 +2,12 @@
 
 illumos reads the files alone: svc:/system/rbac merges the fragments into them. Solaris 11.4 reads the fragments too.
 """
-import os
 from typing import List
 
 from sunlab.platform import here
 from sunlab.rbac import records
+from sunlab.rbac.files import FILES, SECURITY, fragments, lines_of
 from sunlab.rbac.rights import Database
-
-SECURITY = "etc/security"
-#: Each database's file; its fragments are in the folder of that name with .d.
-FILES = {"auth": f"{SECURITY}/auth_attr", "prof": f"{SECURITY}/prof_attr", "exec": f"{SECURITY}/exec_attr",
-         "user": "etc/user_attr"}
-
-
-def lines_of(path: str) -> List[str]:
-    try:
-        with open(path, encoding="utf-8", errors="replace") as file:
-            return file.readlines()
-    except (FileNotFoundError, IsADirectoryError):
-        return []
-
-
-def fragments(root: str, kind: str) -> List[str]:
-    """The paths of a database's fragments, in the order of their names."""
-    folder = f"{root}{FILES[kind]}.d"
-    try:
-        return [f"{folder}/{name}" for name in sorted(os.listdir(folder)) if not name.startswith(".")]
-    except FileNotFoundError:
-        return []
 
 
 def load(root: str = "/", direct: "bool | None" = None) -> Database:

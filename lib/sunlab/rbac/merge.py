@@ -3,17 +3,16 @@
 Lines above the mark are the administrator's and stay; those below it are made anew.
 """
 import os
-from typing import Iterable, List
 
 from sunlab.platform import here
-from sunlab.rbac.database import FILES, fragments, lines_of
+from sunlab.rbac.files import FILES, fragments, lines_of
 
 MARK = "# Below: merged from the fragments by svc:/system/rbac; changes here are lost.\n"
 
 
-def merged(local: Iterable[str], pieces: Iterable[Iterable[str]]) -> List[str]:
+def merged(local: list[str], pieces: list[list[str]]) -> list[str]:
     """The whole file: the local lines, the mark, and every fragment's line that is not there yet. Pure."""
-    kept: List[str] = []
+    kept: list[str] = []
     for line in local:
         if line == MARK:
             break
@@ -29,7 +28,7 @@ def main(root: str = "/") -> None:
     for kind, name in FILES.items():
         path = root + name
         old = lines_of(path)
-        new = merged(old, (lines_of(fragment) for fragment in fragments(root, kind)))
+        new = merged(old, [lines_of(fragment) for fragment in fragments(root, kind)])
         if new != old:
             os.makedirs(os.path.dirname(path), exist_ok=True)
             with open(f"{path}.new", "w", encoding="utf-8") as file:

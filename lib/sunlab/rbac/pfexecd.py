@@ -11,13 +11,12 @@ import os
 import signal
 import socket
 import struct
-import sys
-from typing import Any, Dict, List, NamedTuple, Optional
+from typing import Any, Dict, List, NamedTuple
 
-from sunlab.rbac.database import lines_of, load, user_named
+from sunlab.rbac.database import load, user_named
+from sunlab.rbac.files import lines_of
 from sunlab.rbac.rights import execution_of
 
-DOOR = "/var/run/pfexecd_door"
 MODELLED = ("uid", "gid", "euid", "egid")
 
 
@@ -152,27 +151,3 @@ def _connected(caller: socket.socket) -> bool:
         return True
     except OSError:
         return False
-
-
-def main(door: Optional[str] = None) -> None:
-    door = door or DOOR
-    if os.path.exists(door):
-        os.unlink(door)
-    listener = socket.socket(socket.AF_UNIX)
-    listener.bind(door)
-    os.chmod(door, 0o666)
-    listener.listen(16)
-    if os.fork():
-        os._exit(0)             # the start method is done: requests are taken
-    signal.signal(signal.SIGCHLD, signal.SIG_IGN)
-    while True:
-        caller = listener.accept()[0]
-        if os.fork() == 0:
-            listener.close()
-            signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-            try:
-                attend(caller)
-            finally:
-                sys.stderr.flush()
-                os._exit(0)
-        caller.close()

@@ -11,8 +11,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#ifndef DOOR
 #define DOOR "/var/run/svc/door"
 #define IN_PYTHON "/usr/lib/sunlab/commands/"
+#endif
 
 static int is_plain(const char *word)
 {

@@ -2,7 +2,7 @@
 import getopt
 from typing import TYPE_CHECKING, Callable, Dict, List, Optional, Tuple
 
-from sunlab.smf.configd.fmri import is_glob, matches, parse
+from sunlab.smf.configd.fmri import glob, is_glob, matches, parse
 from sunlab.smf.configd.repository import Instance, Repository
 
 if TYPE_CHECKING:
@@ -28,8 +28,11 @@ def flags(found: List[Tuple[str, str]]) -> Dict[str, str]:
 def find(repository: Repository, pattern: str) -> List[Instance]:
     exact = None if is_glob(pattern) else parse(pattern)
     if exact is not None:
-        return [i for i in repository.instances()
-                if exact.instance in (None, i.name) and i.service.name == exact.service]
+        found = repository.find(exact)
+        return [] if found is None else [found] if isinstance(found, Instance) else list(found.instances.values())
+    if is_glob(pattern):
+        fits = glob(pattern)
+        return [i for i in repository.instances() if fits(i.text)]
     return [i for i in repository.instances() if matches(pattern, i.service.name, i.name)]
 
 
@@ -42,7 +45,7 @@ def each(repository: Repository, operands: List[str], reply: "Reply", command: s
         if not here:
             reply.err(f"{command}: Pattern '{pattern}' doesn't match any instances")
             good = False
-        found.update((str(i.fmri), i) for i in here)
+        found.update((i.text, i) for i in here)
     return list(found.values()), good
 
 

@@ -1,8 +1,6 @@
 """A message to syslogd, and how a line of /var/adm/messages shows it (syslog(3C), log(4D)). Pure."""
 from __future__ import annotations
 
-import re
-
 LEVELS = ("emerg", "alert", "crit", "err", "warning", "notice", "info", "debug")
 #: As log(4D) writes them between the brackets.
 LONG = {"err": "error"}
@@ -11,8 +9,8 @@ FACILITIES = {"kern": 0, "user": 1, "mail": 2, "daemon": 3, "auth": 4, "syslog":
               "cron": 9, "authpriv": 10, "ftp": 11, "ntp": 12, "audit": 13, "console": 14,
               **{f"local{number}": 16 + number for number in range(8)}}
 _NAMES = {number: name for name, number in FACILITIES.items()}
-_FORM = re.compile(r"(?:<(\d{1,3})>)?(?:[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d )?"
-                   r"(?:([^\s:\[]{1,64}(?:\[\d+\])?): ?)?(.*)", re.DOTALL)
+_FORM = (r"(?s)(?:<(\d{1,3})>)?(?:[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d )?"
+         r"(?:([^\s:\[]{1,64}(?:\[\d+\])?): ?)?(.*)")
 
 
 def id_of(form: str) -> int:
@@ -39,7 +37,8 @@ class Message:
 
 def parse(datagram: bytes) -> Message:
     """What a program wrote to /dev/log: <PRI>, its own time, its name, each of which may be missing."""
-    found = _FORM.match(datagram.rstrip(b"\0\n").decode(errors="replace"))
+    import re  # here: most zones log nothing
+    found = re.match(_FORM, datagram.rstrip(b"\0\n").decode(errors="replace"))
     assert found is not None
     priority = int(found[1]) if found[1] else FACILITIES["user"] << 3 | LEVELS.index("notice")
     text = "".join(letter if letter >= " " else " " for letter in found[3])

@@ -1,7 +1,8 @@
 """Names of services and instances, and which of them a pattern means (svcs(1) OPERANDS, smf(7)). Pure."""
 import re
-from fnmatch import fnmatchcase
-from typing import Iterable, List, NamedTuple, Optional
+from fnmatch import translate
+from functools import lru_cache
+from typing import Callable, Iterable, List, NamedTuple, Optional
 
 SCHEME = "svc:/"
 #: An identifier, with a provider's stock symbol or reversed domain before a comma (uu_check_name, libuutil); the dot is
@@ -20,6 +21,7 @@ class Fmri(NamedTuple):
         return SCHEME + self.service + (f":{self.instance}" if self.instance is not None else "")
 
 
+@lru_cache(4096)
 def parse(text: str) -> Optional[Fmri]:
     """A full FMRI, `svc:/S[:I]` or `svc://localhost/S[:I]`; None when it is none. `/:properties/...` is cut off."""
     if text.startswith("svc://localhost/"):
@@ -37,11 +39,16 @@ def is_glob(pattern: str) -> bool:
     return "*" in pattern or "?" in pattern or "[" in pattern
 
 
+@lru_cache(64)
+def glob(pattern: str) -> Callable[[str], object]:
+    """What tells whether a full FMRI fits."""
+    return re.compile(translate(pattern if pattern.startswith("svc:") else f"{SCHEME}{pattern}")).match
+
+
 def matches(pattern: str, service: str, instance: str) -> bool:
     """Does `pattern` (full FMRI, abbreviation or glob) mean this instance?"""
     if is_glob(pattern):
-        full = pattern if pattern.startswith("svc:") else f"{SCHEME}{pattern}"
-        return fnmatchcase(f"{SCHEME}{service}:{instance}", full)
+        return bool(glob(pattern)(f"{SCHEME}{service}:{instance}"))
     if pattern.startswith("svc:"):
         exact = parse(pattern)
         return exact is not None and exact.service == service and exact.instance in (None, instance)
@@ -54,8 +61,7 @@ def matches(pattern: str, service: str, instance: str) -> bool:
 def matches_service(pattern: str, service: str) -> bool:
     """Does `pattern` mean the service itself (no instance named)?"""
     if is_glob(pattern):
-        full = pattern if pattern.startswith("svc:") else f"{SCHEME}{pattern}"
-        return fnmatchcase(SCHEME + service, full)
+        return bool(glob(pattern)(SCHEME + service))
     if pattern.startswith("svc:"):
         exact = parse(pattern)
         return exact is not None and exact == Fmri(service, None)

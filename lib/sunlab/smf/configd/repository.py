@@ -21,10 +21,8 @@ class Instance:
         self.name = name
         self.groups: Groups = {}
         self.snapshots: Dict[str, Snapshot] = {}
-
-    @property
-    def fmri(self) -> Fmri:
-        return Fmri(self.service.name, self.name)
+        self.fmri = Fmri(service.name, name)
+        self.text = str(self.fmri)
 
     def current(self) -> Groups:
         """Current values, composed."""

@@ -81,7 +81,7 @@ COLUMNS: Dict[str, Tuple[str, int, Callable[[Row, List[str]], str]]] = {
     "sn": ("SN", 2, lambda r, c: LETTER.get(r.state, "?") + after(r)),
     "stime": ("STIME", 8, lambda r, c: stime(r.since, r.iso)),
     "ctid": ("CTID", -6, lambda r, c: ctid(r)),
-    "fmri": ("FMRI", 50, lambda r, c: str(r.instance.fmri)),
+    "fmri": ("FMRI", 50, lambda r, c: r.instance.text),
     "inst": ("INST", 20, lambda r, c: r.instance.name),
     "svc": ("SVC", 20, lambda r, c: r.instance.service.name),
     "scope": ("SCOPE", 20, lambda r, c: "localhost"),
@@ -184,11 +184,14 @@ def _table(startd: "Startd", operands: List[str], options: Dict[str, str], found
         width = startd.platform.stime_width
         reply.out("".join(f"{COLUMNS[c][0]:<{width if c == 'stime' else abs(COLUMNS[c][1])}} "
                           for c in columns).rstrip())
+    table = []
     for line in rows:
-        reply.out("".join(_cell(line, c, columns) for c in columns).rstrip())
+        table.append("".join([_cell(line, c, columns) for c in columns]).rstrip())
         if "p" in options:
             for pid, began, name in processes(startd, line.instance):
-                reply.out(f"               {stime(began, line.iso):<8}   {pid:6d} {name}")
+                table.append(f"               {stime(began, line.iso):<8}   {pid:6d} {name}")
+    if table:
+        reply.out("\n".join(table))
     return 0 if good else 1
 
 

@@ -1,0 +1,33 @@
+"""The door of pfexecd. Each host and zone opens it and few are asked, so pfexecd.py waits for the first caller."""
+import _signal  # type: ignore[import-not-found]
+import _socket
+import os
+import sys
+
+DOOR = "/var/run/pfexecd_door"
+
+
+def main() -> None:
+    if os.path.exists(DOOR):
+        os.unlink(DOOR)
+    listener = _socket.socket(_socket.AF_UNIX)
+    listener.bind(DOOR)
+    os.chmod(DOOR, 0o666)
+    listener.listen(16)
+    if os.fork():
+        os._exit(0)             # the start method is done: requests are taken
+    _signal.signal(_signal.SIGCHLD, _signal.SIG_IGN)
+    while True:
+        descriptor = listener._accept()[0]      # type: ignore[attr-defined]
+        import socket
+
+        from sunlab.rbac.pfexecd import attend
+        with socket.socket(fileno=descriptor) as caller:
+            if os.fork() == 0:
+                listener.close()
+                _signal.signal(_signal.SIGCHLD, _signal.SIG_DFL)
+                try:
+                    attend(caller)
+                finally:
+                    sys.stderr.flush()
+                    os._exit(0)
