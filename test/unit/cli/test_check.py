@@ -53,7 +53,7 @@ groups:
 def few_types(monkeypatch: pytest.MonkeyPatch) -> None:
     """The command reads with the resource types of this test."""
     for module in (check, changes):
-        monkeypatch.setattr(module, "read", lambda file: examine_file(file, TYPES))
+        monkeypatch.setattr(module, "examine_file", lambda file, _: examine_file(file, TYPES))
     monkeypatch.setattr(table, "looked_at", lambda host, types: [])     # the host that tests run on is no Solaris
 
 

@@ -6,11 +6,11 @@ from typing import Any, Callable, Dict, List, Mapping, Optional, Tuple
 
 import click
 
-from sundog.cli.check import read
 from sundog.cli.parts import show, stamp
 from sundog.cli.parts.previews import about
 from sundog.cli.parts.session import FAILED, Failed, Session, TimedOut
 from sundog.config.install import DIRECTORY
+from sundog.config.load import examine_file
 from sundog.config.model import Cluster
 from sundog.config.problems import ConfigError
 from sundog.control.asker import asker
@@ -36,7 +36,8 @@ def confirming(handler: Callable[..., Any]) -> Callable[..., Any]:
 
 def from_file(session: Session, file: str) -> Tuple[Cluster, Optional[int]]:
     """The configuration, and the version that it was exported from. Raises ConfigError."""
-    reading = read(file)
+    from sundog.resource import parameters
+    reading = examine_file(file, parameters())
     if reading.cluster is None:
         session.facts["problems"] = [problem.plain() for problem in reading.problems]
         raise ConfigError(reading.problems)
