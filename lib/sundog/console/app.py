@@ -13,9 +13,9 @@ from starlette.responses import Response
 from uvicorn.protocols.http.h11_impl import H11Protocol
 
 from sundog.console import api, metrics, pages
+from sundog.console import login_routes as login
 from sundog.console.builder import routes as builder
 from sundog.console.guard import HEADERS, Guard
-from sundog.console.login import routes as login
 from sundog.console.state import Console, Refusal
 
 MOST_CONNECTIONS = 512
