@@ -9,13 +9,13 @@ from sundog.daemon.answers.presence import Presence
 from sundog.daemon.answers.since import Since
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execute import Execution
-from sundog.daemon.groups.watched import Watched
 from sundog.daemon.guard.deadline import DeadlineKeeper
 from sundog.daemon.guard.health import Health
 from sundog.daemon.guard.orders import Orders
 from sundog.daemon.guard.pinger import Pinger
 from sundog.daemon.holders.reservations import Reservations
 from sundog.daemon.holders.workers import Holders
+from sundog.daemon.monitors.watched import Watched
 from sundog.daemon.settings.settle import Settlement
 from sundog.daemon.store import Store
 from sundog.errors import SundogError

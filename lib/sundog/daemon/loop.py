@@ -19,6 +19,7 @@ from sundog.daemon.answers.desk import Answer, Desk, Socket
 from sundog.daemon.answers.links import matrix
 from sundog.daemon.answers.presence import Presence
 from sundog.daemon.answers.pulses import Pulses
+from sundog.daemon.answers.queries import Queries
 from sundog.daemon.answers.quorum import missed, quorum
 from sundog.daemon.answers.requests import Requests
 from sundog.daemon.answers.since import Since
@@ -30,7 +31,6 @@ from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.durations import Durations
 from sundog.daemon.groups.execute import Execution
 from sundog.daemon.groups.stretching import Stretching
-from sundog.daemon.groups.watched import Watched
 from sundog.daemon.guard.deadline import DeadlineKeeper
 from sundog.daemon.guard.health import Health
 from sundog.daemon.guard.last_words import LastWords
@@ -44,7 +44,7 @@ from sundog.daemon.leaving import farewell
 from sundog.daemon.leaving.detached import Attaching, runs_on
 from sundog.daemon.leaving.handover import hand_over
 from sundog.daemon.linked.links import ClusterLinks
-from sundog.daemon.monitors.queries import Queries
+from sundog.daemon.monitors.watched import Watched
 from sundog.daemon.settings.settle import Settlement
 from sundog.daemon.store import Store
 from sundog.daemon.tasks import Tasks

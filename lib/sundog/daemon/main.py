@@ -23,13 +23,13 @@ from sundog.core.ledger.events import Boot
 from sundog.core.member.join import is_member
 from sundog.core.node import Node
 from sundog.daemon.answers.child import Children
+from sundog.daemon.answers.queries import Queries
 from sundog.daemon.answers.relay import Relay
 from sundog.daemon.boot import boot_id, recall, set_copy_aside
 from sundog.daemon.changes import preflight
 from sundog.daemon.control import Control
 from sundog.daemon.effects import GaveWay
 from sundog.daemon.fencing import Fencer
-from sundog.daemon.groups import watched
 from sundog.daemon.groups.execute import Execution
 from sundog.daemon.groups.findings import DISABLED, OFFLINE
 from sundog.daemon.groups.host import Surroundings, ThisHost
@@ -49,7 +49,7 @@ from sundog.daemon.journal import Journal
 from sundog.daemon.leaving.shutdown import Shutdown
 from sundog.daemon.linked.links import ClusterLinks
 from sundog.daemon.loop import Daemon
-from sundog.daemon.monitors.queries import Queries
+from sundog.daemon.monitors import watched
 from sundog.daemon.settings import edited
 from sundog.daemon.settings.bundle import Bundle, NotKept, Shelf
 from sundog.daemon.settings.identity import Identity

@@ -2,7 +2,7 @@
 from typing import Any, Callable, Dict, Protocol, Tuple
 
 from sundog.config.model import Cluster
-from sundog.daemon.groups.watched import Watched
+from sundog.daemon.monitors.watched import Watched
 
 Answer = Dict[str, Any]
 

@@ -1,1 +1,1 @@
-"""What the coordinator does with the verdicts of monitors, besides daemon/groups/watched.py."""
+"""What the monitors are to look at, and what the coordinator does with their verdicts."""

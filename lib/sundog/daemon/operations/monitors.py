@@ -13,7 +13,7 @@ from sundog.config.sections.recovery import Within
 from sundog.control.operations import BadRequest
 from sundog.core.lead.upkeep import SUSPEND, words
 from sundog.core.ledger import upkeep
-from sundog.daemon.monitors.queries import SPARE_S
+from sundog.daemon.answers.queries import SPARE_S
 from sundog.daemon.monitors.verdicts import OFF, UNKNOWN
 from sundog.daemon.operations import Answer, Call, one_line
 from sundog.monitord import replay, trial

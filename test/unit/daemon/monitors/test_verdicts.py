@@ -11,7 +11,7 @@ from sundog.daemon.groups.track import ACTIVE
 from sundog.daemon.monitors.compare import compare
 from sundog.daemon.monitors.own import OwnMonitors
 from sundog.daemon.monitors.verdicts import Found
-from unit.daemon.groups import test_watched
+from unit.daemon.monitors import test_watched
 
 QUICK = Monitor("disk", "disk", (), "", Watch(True, 0, 0), start_wait_s=0)
 WHY = Upkeep("load", "ann", 0, 1)

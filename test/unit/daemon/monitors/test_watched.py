@@ -12,7 +12,7 @@ from sundog.core.ledger.ledger import GroupEntry, Ledger
 from sundog.core.ledger.upkeep import Upkeep, key
 from sundog.daemon.groups.findings import MAINTENANCE, ONLINE, Seen
 from sundog.daemon.groups.track import ACTIVATING, ACTIVE, IDLE, Track
-from sundog.daemon.groups.watched import Found, Watched
+from sundog.daemon.monitors.watched import Found, Watched
 from sundog.resource import parameters
 from unit.two_nodes import TWO
 
