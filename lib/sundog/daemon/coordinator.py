@@ -5,8 +5,8 @@ from typing import Any, Callable, Coroutine, Dict, List, Optional, Protocol, Tup
 from sundog.config.model import Cluster
 from sundog.core.ledger import events
 from sundog.core.node import Node
-from sundog.daemon.answers.presence import Presence
-from sundog.daemon.answers.since import Since
+from sundog.daemon.ages.presence import Presence
+from sundog.daemon.ages.since import Since
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execute import Execution
 from sundog.daemon.guard.deadline import DeadlineKeeper

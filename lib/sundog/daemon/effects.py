@@ -5,7 +5,7 @@ from sundog.core.ledger import effects, events
 from sundog.core.ledger.frames import Body
 from sundog.daemon.answers.requests import Requests
 from sundog.daemon.coordinator import Coordinator
-from sundog.daemon.guard.permits import Permits
+from sundog.daemon.methods.permits import Permits
 from sundog.errors import NotPermitted, SundogError
 from sundog.link.parts import FrameTooLarge
 

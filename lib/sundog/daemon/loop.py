@@ -14,15 +14,15 @@ from sundog.core.ledger import events
 from sundog.core.member import join
 from sundog.core.member.clocks import Clocks
 from sundog.core.node import Node
+from sundog.daemon.ages.presence import Presence
+from sundog.daemon.ages.since import Since
 from sundog.daemon.answers.child import Children
 from sundog.daemon.answers.desk import Answer, Desk, Socket
 from sundog.daemon.answers.links import matrix
-from sundog.daemon.answers.presence import Presence
 from sundog.daemon.answers.pulses import Pulses
 from sundog.daemon.answers.queries import Queries
 from sundog.daemon.answers.quorum import missed, quorum
 from sundog.daemon.answers.requests import Requests
-from sundog.daemon.answers.since import Since
 from sundog.daemon.answers.status import explain, status
 from sundog.daemon.chronicle import Chronicle
 from sundog.daemon.effects import Effects
@@ -30,12 +30,10 @@ from sundog.daemon.ends import Ends
 from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.durations import Durations
 from sundog.daemon.groups.execute import Execution
-from sundog.daemon.groups.stretching import Stretching
 from sundog.daemon.guard.deadline import DeadlineKeeper
 from sundog.daemon.guard.health import Health
 from sundog.daemon.guard.last_words import LastWords
 from sundog.daemon.guard.orders import Orders
-from sundog.daemon.guard.permits import Permits
 from sundog.daemon.guard.pinger import Pinger
 from sundog.daemon.holders.reservations import Reservations
 from sundog.daemon.holders.workers import Holders
@@ -44,6 +42,8 @@ from sundog.daemon.leaving import farewell
 from sundog.daemon.leaving.detached import Attaching, runs_on
 from sundog.daemon.leaving.handover import hand_over
 from sundog.daemon.linked.links import ClusterLinks
+from sundog.daemon.methods.permits import Permits
+from sundog.daemon.methods.stretching import Stretching
 from sundog.daemon.monitors.watched import Watched
 from sundog.daemon.settings.settle import Settlement
 from sundog.daemon.store import Store

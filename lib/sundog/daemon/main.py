@@ -33,8 +33,6 @@ from sundog.daemon.fencing import Fencer
 from sundog.daemon.groups.execute import Execution
 from sundog.daemon.groups.findings import DISABLED, OFFLINE
 from sundog.daemon.groups.host import Surroundings, ThisHost
-from sundog.daemon.groups.readiness import Readiness
-from sundog.daemon.groups.stretching import Stretching
 from sundog.daemon.guard.clock import Policy
 from sundog.daemon.guard.deadline import DeadlineKeeper
 from sundog.daemon.guard.health import Health
@@ -46,14 +44,16 @@ from sundog.daemon.holders.known import Racks
 from sundog.daemon.holders.reservations import Reservations
 from sundog.daemon.holders.workers import Holders, maker
 from sundog.daemon.journal import Journal
-from sundog.daemon.leaving.shutdown import Shutdown
 from sundog.daemon.linked.links import ClusterLinks
 from sundog.daemon.loop import Daemon
+from sundog.daemon.methods.stretching import Stretching
 from sundog.daemon.monitors import watched
+from sundog.daemon.readiness import Readiness
 from sundog.daemon.settings import edited
 from sundog.daemon.settings.bundle import Bundle, NotKept, Shelf
 from sundog.daemon.settings.identity import Identity
 from sundog.daemon.settings.settle import Settlement
+from sundog.daemon.shutdown import Shutdown
 from sundog.daemon.store import Store
 from sundog.errors import ConfigProblem, SundogError
 from sundog.failfast.ending import reset

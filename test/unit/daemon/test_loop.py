@@ -8,7 +8,7 @@ import pytest
 from sundog.core.ledger import effects, events
 from sundog.core.ledger.effects import AnswerPermit, Permit
 from sundog.daemon.effects import Effects
-from sundog.daemon.guard.permits import Permits
+from sundog.daemon.methods.permits import Permits
 
 
 @pytest.mark.parametrize("leads_until", [9.0, 11.0])

@@ -3,9 +3,9 @@ import asyncio
 from concurrent.futures import Executor
 
 from sundog.daemon.groups.host import Surroundings
-from sundog.daemon.groups.readiness import Readiness
 from sundog.daemon.leaving.handover import unless_called_off
 from sundog.daemon.loop import Daemon
+from sundog.daemon.readiness import Readiness
 from sundog.errors import SundogError
 
 _ASK_AGAIN_S = 1.0

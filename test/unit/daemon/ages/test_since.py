@@ -5,8 +5,8 @@ import pytest
 
 from sundog.cli.parts.show import group_rows
 from sundog.core.ledger.ledger import GroupEntry
-from sundog.daemon.answers import since
-from sundog.daemon.answers.since import Since
+from sundog.daemon.ages import since
+from sundog.daemon.ages.since import Since
 
 ONLINE = GroupEntry("online", "n1", 4, why="chosen")
 
