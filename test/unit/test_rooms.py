@@ -9,8 +9,6 @@ from typing import Dict, Iterator, Set, Tuple
 
 TOP = Path(__file__).parents[2]
 LIB = TOP / "lib"
-#: Here only the files are in order, not the folders that they lie in.
-BY_FILES = ("cli", "console", "daemon")
 Place = Tuple[str, ...]
 
 
@@ -26,8 +24,7 @@ def imported(text: bytes) -> Iterator[Tuple[str, str]]:
 
 def room(file: Place, beside: Place) -> Place:
     """The largest folder that has `file` and not `beside`, else the file itself."""
-    shared = len(commonprefix([file, beside]))
-    return file if shared > 1 and file[1] in BY_FILES else file[:shared + 1]
+    return file[:len(commonprefix([file, beside])) + 1]
 
 
 def test_no_arrow_runs_back_between_the_files_and_folders_of_any_folder() -> None:
