@@ -12,8 +12,9 @@ from starlette.requests import Request
 from starlette.responses import Response
 from uvicorn.protocols.http.h11_impl import H11Protocol
 
-from sundog.console import api, metrics, pages
+from sundog.console import api_routes as api
 from sundog.console import login_routes as login
+from sundog.console import metrics, pages
 from sundog.console.builder import routes as builder
 from sundog.console.guard import HEADERS, Guard
 from sundog.console.state import Console, Refusal

@@ -8,7 +8,8 @@ from contextlib import suppress
 import jsonschema
 import pytest
 
-from sundog.console import api, app, feed, tls
+from sundog.console import api_routes as api
+from sundog.console import app, feed, tls
 from sundog.console.endpoints import Remote
 from sundog.console.login import attempts, pam
 from sundog.console.login.sessions import Sessions
