@@ -2,16 +2,16 @@
 import { actionDialog, lastAction } from "./actions/dialog.js";
 import { connect, isCurrent, live, logOut, session } from "./base/api.js";
 import { h, mount, redraw } from "./base/dom.js";
+import { hasDrafts } from "./base/draft.js";
+import { health } from "./base/health.js";
 import { BROWSER_ZONE, LANGUAGES, clock, language, preferredLanguage, said, setLanguage, t, timeZone } from "./base/language.js";
 import { FRESH_MS } from "./base/query.js";
 import { link, path } from "./base/route.js";
 import { banner, button, empty, loading, select, state, toneOf } from "./base/widgets.js";
 import { builder } from "./builder/builder.js";
-import { hasDrafts } from "./builder/draft.js";
 import { events } from "./views/events.js";
 import { fleet } from "./views/fleet.js";
 import { groups } from "./views/groups.js";
-import { health } from "./views/health.js";
 import { hosts } from "./views/hosts.js";
 import { incidents } from "./views/incidents.js";
 import { loginDialog, loginPage } from "./views/login.js";

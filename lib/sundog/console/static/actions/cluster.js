@@ -1,10 +1,10 @@
 // What can be done to a whole cluster.
 import { ask } from "../base/api.js";
 import { h } from "../base/dom.js";
+import { moveTable } from "../base/forecast.js";
+import { hostOf } from "../base/health.js";
 import { duration, said, t } from "../base/language.js";
 import { answered, banner, row, state, table } from "../base/widgets.js";
-import { hostOf } from "../views/health.js";
-import { moveTable } from "../views/what-if.js";
 import { act, flagField } from "./dialog.js";
 import { anywayField, comesAbout, progress } from "./groups.js";
 import { typedName } from "./hosts.js";

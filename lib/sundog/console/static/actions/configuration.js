@@ -1,10 +1,10 @@
 // Applying a draft, and going back to an earlier configuration: both say first what will stop.
 import { ask } from "../base/api.js";
 import { h } from "../base/dom.js";
+import { MAIN } from "../base/draft.js";
 import { clock, said, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { answered, banner, button, card, row, state, table } from "../base/widgets.js";
-import { MAIN } from "../builder/draft.js";
 import { act } from "./dialog.js";
 import { experience } from "./groups.js";
 

@@ -1,10 +1,10 @@
 // What can be done to groups.
 import { ask, live, may } from "../base/api.js";
 import { h } from "../base/dom.js";
+import { groupState, hostOf, maintenanceOf } from "../base/health.js";
 import { duration, said, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { answered, banner, button, state } from "../base/widgets.js";
-import { groupState, hostOf, maintenanceOf } from "../views/health.js";
 import { act, flagField } from "./dialog.js";
 import { suspend } from "./maintenance.js";
 

@@ -1,12 +1,12 @@
 // What can be done to a host.
 import { ask, may } from "../base/api.js";
 import { h } from "../base/dom.js";
+import { outcome } from "../base/forecast.js";
+import { hostOf, maintenanceOf } from "../base/health.js";
 import { clock, said, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { answered, button, state } from "../base/widgets.js";
-import { hostOf, maintenanceOf } from "../views/health.js";
-import { outcome } from "../views/what-if.js";
 import { act, flagField } from "./dialog.js";
 import { forecasts, progress } from "./groups.js";
 import { forAWhile } from "./maintenance.js";

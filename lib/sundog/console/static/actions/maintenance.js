@@ -1,8 +1,8 @@
 // Maintenance for a while: suspend, drain, freeze, stretch the time-outs, and end any of these.
 import { ask, may } from "../base/api.js";
+import { maintenanceOf } from "../base/health.js";
 import { said, t } from "../base/language.js";
 import { button } from "../base/widgets.js";
-import { maintenanceOf } from "../views/health.js";
 import { act, durationField, flagField, reasonField, seconds } from "./dialog.js";
 import { monitorName } from "./monitors.js";
 

@@ -1,7 +1,7 @@
 // Adding and removing hosts and vote holders: an edit of the configuration in force, reviewed as any apply is.
 import { ask, call } from "../base/api.js";
+import { MAIN } from "../base/draft.js";
 import { t } from "../base/language.js";
-import { MAIN } from "../builder/draft.js";
 import { change } from "./configuration.js";
 import { act } from "./dialog.js";
 

@@ -1,10 +1,10 @@
 // The builder: cluster.yaml as a form and as text side by side, with its problems and its difference.
 import { applyDraft, differenceLines, versions } from "../actions/configuration.js";
 import { h } from "../base/dom.js";
+import { MAIN, draftOf } from "../base/draft.js";
 import { download } from "../base/files.js";
 import { said, t } from "../base/language.js";
 import { answered, banner, button, card, commandLine, refusal, select, state } from "../base/widgets.js";
-import { MAIN, draftOf } from "./draft.js";
 import { form, reveal } from "./form.js";
 
 const LINE_PX = 20;

@@ -1,10 +1,10 @@
 // All clusters and single hosts on one page, the worst first.
 import { isCurrent, live } from "../base/api.js";
 import { h } from "../base/dom.js";
+import { groupState, health, hostState, worstFirst } from "../base/health.js";
 import { said, t } from "../base/language.js";
 import { link } from "../base/route.js";
 import { empty, loading, state, toneOf } from "../base/widgets.js";
-import { groupState, health, hostState, worstFirst } from "./health.js";
 
 const hostsUp = (status) => Object.values(status.nodes ?? {}).map((node) => node.state === "up");
 const groupsOnline = (status) => Object.values(status.groups).map((group) => groupState(status, group) === "online");

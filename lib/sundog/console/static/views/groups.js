@@ -8,7 +8,7 @@ import { query } from "../base/query.js";
 import { filter, link } from "../base/route.js";
 import { answered, banner, button, card, commandLine, empty, filterBy, paged, row, search, searched, state, table, toneOf }
   from "../base/widgets.js";
-import { groupState, hostOf } from "./health.js";
+import { groupState, hostOf } from "../base/health.js";
 import { monitorTable } from "./monitors.js";
 import { maintenanceBanners } from "./overview.js";
 import { timeline } from "./timeline.js";

@@ -3,11 +3,11 @@ import { fenceDevices, hostButtons } from "../actions/hosts.js";
 import { addDisk, addHost, addWitness, removeMember } from "../actions/members.js";
 import { may } from "../base/api.js";
 import { h } from "../base/dom.js";
+import { byTone, hostOf, hostState, voteAnswers } from "../base/health.js";
 import { duration, said, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { answered, banner, button, card, commandLine, row, state, table, toneOf } from "../base/widgets.js";
-import { byTone, hostOf, hostState, voteAnswers } from "./health.js";
 import { maintenanceBanners } from "./overview.js";
 
 const DENSE_FROM = 7;

@@ -7,7 +7,7 @@ import { query } from "../base/query.js";
 import { filter, link } from "../base/route.js";
 import { answered, card, commandLine, empty, filterBy, paged, row, search, searched, state, table, toneOf }
   from "../base/widgets.js";
-import { byTone } from "./health.js";
+import { byTone } from "../base/health.js";
 
 const [TOP, BOTTOM] = [24, 190];
 const TICKS = [0, 0.25, 0.5, 0.75, 1];

@@ -2,11 +2,11 @@
 import { resumeButton } from "../actions/maintenance.js";
 import { may } from "../base/api.js";
 import { h } from "../base/dom.js";
+import { health } from "../base/health.js";
 import { clock, said, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { answered, banner, card, commandLine } from "../base/widgets.js";
 import { problemList } from "./fleet.js";
-import { health } from "./health.js";
 import { incidentTable } from "./incidents.js";
 import { picture } from "./picture.js";
 

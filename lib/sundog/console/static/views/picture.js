@@ -2,11 +2,11 @@
 import { moveGroup } from "../actions/groups.js";
 import { may } from "../base/api.js";
 import { h } from "../base/dom.js";
+import { groupState, hostOf, hostState, quorumOf, voteAnswers } from "../base/health.js";
 import { said, t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { link } from "../base/route.js";
 import { state, toneOf } from "../base/widgets.js";
-import { groupState, hostOf, hostState, quorumOf, voteAnswers } from "./health.js";
 
 const ICONS = {
   node: "M3 4h18v7H3zM3 13h18v7H3zM6.5 7.5h1M6.5 16.5h1",

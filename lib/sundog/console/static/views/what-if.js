@@ -1,37 +1,11 @@
 // "What if I pull this plug": pick hosts, links or disks, and see where everything would go. Nothing is changed.
 import { h } from "../base/dom.js";
-import { said, t } from "../base/language.js";
+import { outcome } from "../base/forecast.js";
+import { t } from "../base/language.js";
 import { query } from "../base/query.js";
 import { filter, setFilter } from "../base/route.js";
-import { answered, banner, card, checkbox, commandLine, empty, paged, row, select, state, table } from "../base/widgets.js";
+import { answered, card, checkbox, commandLine, empty, select } from "../base/widgets.js";
 import { linkNames, linkStates } from "./picture.js";
-
-export function moveTable(moves) {
-  return table(t("Moves"), [t("Group"), t("From"), t("To"), t("Reason")],
-    moves.map((one) => row(one.group, one.group, one.from ?? "–", one.to ?? state("nowhere"), said(one.why))));
-}
-
-export function outcome({ simulate: { quorum, nodes, groups, homeless, notes } }) {
-  const changed = Object.entries(groups).map(([group, one]) => ({ group, ...one }))
-    .filter((one) => !["stays", "offline"].includes(one.outcome)).sort((a, b) => Boolean(a.to) - Boolean(b.to));
-  const chip = (name) => {
-    const tone = groups[name].outcome === "stays" ? "good" : "busy";
-    return h("span.chip", { class: tone }, h("strong.state", { class: tone }, name), tone === "busy" && `← ${groups[name].from ?? "–"}`);
-  };
-  const host = ([name, node]) => {
-    const tone = node.state === "up" ? "good" : "bad";
-    return h("div.slot", h("div.host", { class: tone, "data-host": name },
-      h("div.host-head", h("h3", name), state(node.state, tone)), h("div.chips", node.groups.map(chip))));
-  };
-  return [
-    banner(homeless.length || !quorum.holds ? "bad" : "good", h("div",
-      h("strong", homeless.length ? t("Groups without a host: {n}", { n: homeless.length }) : t("Every group would have a host.")),
-      h("p", t("{n} of {all} votes would be left, {needed} needed.", { n: quorum.votes, all: quorum.of, needed: quorum.needed })),
-      notes.map((text) => h("p", said(text))))),
-    h("div.picture.dense", h("div.hosts", Object.entries(nodes).map(host))),
-    changed.length > 0 && paged(changed, 50, moveTable),
-  ];
-}
 
 export function whatIf(cluster) {
   const failed = filter("fail").split(",").filter(Boolean);

@@ -1,8 +1,8 @@
 // What a status means: the state of a group or host in one word, and what is wrong with a cluster.
-import { isCurrent, live, may } from "../base/api.js";
-import { said, t } from "../base/language.js";
-import { query } from "../base/query.js";
-import { toneOf } from "../base/widgets.js";
+import { isCurrent, live, may } from "./api.js";
+import { said, t } from "./language.js";
+import { query } from "./query.js";
+import { toneOf } from "./widgets.js";
 
 const ORDER = ["unreachable", "critical", "degraded", "moving", "in maintenance", "healthy"];
 const TONES = ["bad", "warn", "busy", "held", "idle", "good"];

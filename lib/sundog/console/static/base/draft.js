@@ -1,7 +1,7 @@
 // A configuration that is being edited. Its text is the only truth; the server reads it and makes the form's edits.
-import { ask, call, session } from "../base/api.js";
-import { redraw } from "../base/dom.js";
-import { download, fromBase64, toBase64 } from "../base/files.js";
+import { ask, call, session } from "./api.js";
+import { redraw } from "./dom.js";
+import { download, fromBase64, toBase64 } from "./files.js";
 
 export const MAIN = "cluster.yaml";
 const TYPING_MS = 300;
