@@ -4,6 +4,7 @@ Format: JSON lines. The first has the format's number and the manifests' fingerp
 """
 import json
 import os
+from json.encoder import encode_basestring_ascii as _text
 from typing import Any, Dict, Tuple
 
 from sunlab.smf.configd.properties import Group, Groups, Prop
@@ -22,6 +23,9 @@ class RepositoryDamaged(Exception):
 class Store:
     def __init__(self, path: str) -> None:
         self.path = path
+        # Groups never change in place, and most are shared by snapshots: each is encoded once. By its id.
+        self._encoded: Dict[int, Tuple[Group, str]] = {}
+        self._encoded_before = self._encoded
 
     def load(self) -> Repository:
         """Read the repository; an empty one where there is no file. Raises RepositoryDamaged."""
@@ -48,7 +52,8 @@ class Store:
         if not repository.changed:
             return
         lines = [json.dumps({"format": FORMAT, "manifests": repository.manifests})]
-        lines += [json.dumps(_plain(service), separators=(",", ":")) for service in repository.services.values()]
+        self._encoded_before, self._encoded = self._encoded, {}
+        lines += map(self._line, repository.services.values())
         fresh = self.path + ".new"
         with open(fresh, "w", encoding="utf-8") as file:
             file.write("\n".join(lines) + "\n")
@@ -62,17 +67,24 @@ class Store:
             os.close(folder)
         repository.changed = False
 
+    def _line(self, service: Service) -> str:
+        instances = ",".join(f"{_text(name)}:[{self._object(one.groups)},{{{self._snapshots(one)}}}]"
+                             for name, one in service.instances.items())
+        return (f'{{"service":{_text(service.name)},"groups":{self._object(service.groups)},'
+                f'"imported":{self._object(service.imported)},"instances":{{{instances}}}}}')
 
-def _plain_groups(groups: Groups) -> Dict[str, Any]:
-    return {name: [group.type, group.props] for name, group in groups.items() if group.persistent}
+    def _snapshots(self, instance: Instance) -> str:
+        return ",".join(f"{_text(name)}:[{self._object(one.instance)},{self._object(one.service)}]"
+                        for name, one in instance.snapshots.items())
 
-
-def _plain(service: Service) -> Dict[str, Any]:
-    return {
-        "service": service.name, "groups": _plain_groups(service.groups), "imported": _plain_groups(service.imported),
-        "instances": {i.name: [_plain_groups(i.groups), {n: [_plain_groups(s.instance), _plain_groups(s.service)]
-                                                         for n, s in i.snapshots.items()}]
-                      for i in service.instances.values()}}
+    def _object(self, groups: Groups) -> str:
+        members = []
+        for name, group in groups.items():
+            if group.persistent:
+                known = self._encoded[id(group)] = self._encoded.get(id(group)) or self._encoded_before.get(
+                    id(group)) or (group, json.dumps([group.type, group.props]))
+                members.append(f"{_text(name)}:{known[1]}")
+        return "{" + ",".join(members) + "}"
 
 
 def _groups(plain: Dict[str, Any], known: Dict[Tuple[str, str], Group]) -> Groups:
