@@ -1,11 +1,18 @@
 """500 groups on 32 hosts: the CPU time of placement and of status, and the size of the ledger.
 
-usage: python test/bench/placement.py. Status is asked of two whole daemons on loopback, with an SMF in memory. They
-run all 500 groups; the other 30 hosts of their configuration are off. Exit 1 when a bound is missed.
+usage: python test/bench/placement.py. Exit 1 when a bound is missed.
+
+Status is asked of one whole daemon on loopback, with an SMF in memory. It leads, and has placed the groups on 32 hosts
+that are all up: the other 31 are only heartbeats, handed to it without a network, that say of each group given to them
+that it is online. A group has three resources and a monitor; no sundog-monitord runs. The command is started as the
+package starts it, less the shell scripts. Its figure is the CPU time of its process and of all that the daemon does
+meanwhile, with a line for each group into a pipe, and in colour at a terminal. Asked on a host that does not lead, it
+also waits for one frame to the leader and back.
 """
 import asyncio
 import compileall
 import os
+import pty
 import resource
 import socket
 import statistics
@@ -13,6 +20,9 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections import Counter
+from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 TOP = Path(__file__).parents[2]
@@ -21,6 +31,9 @@ sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 from sundog.core.group.objections import Nodes  # noqa: E402
 from sundog.core.lead import placing  # noqa: E402
 from sundog.core.lead.draft import Draft, View  # noqa: E402
+from sundog.core.ledger import formats  # noqa: E402
+from sundog.core.ledger.events import Heard  # noqa: E402
+from sundog.core.ledger.frames import GroupReport, Heartbeat  # noqa: E402
 from sundog.core.member.membership import Membership  # noqa: E402
 from sundog.daemon import main as daemon_main  # noqa: E402
 from sundog.link.codec import pack  # noqa: E402
@@ -29,8 +42,10 @@ from unit.core import large  # noqa: E402
 from unit.daemon.test_three import Machine  # noqa: E402
 
 PLACEMENT_MS, STATUS_MS = 50, 200
-_RUNS = 7
+_RUNS = 15
 _STARTS_WITHIN_S = 200
+_GROUP = ("{nodes: any, uses: {cpu: 1}, monitors: {port: {type: tcp, port: 80, resource: app}}, resources: "
+          "{data: {type: task, start: x}, ip: {type: task, start: x}, app: {type: task, start: x}}}")
 
 
 def cpu_ms(work):
@@ -62,30 +77,67 @@ def configuration(folder):
         f"links: {{lan: {{type: lan, network: 127.0.249.0/24, port: {port}}}}}", "nodes:",
         *(f"  {name}: {{addresses: [127.0.249.{number}], votes: {int(number == 1)}, capacity: {{cpu: 256}}}}"
           for number, name in enumerate(large.HOSTS, 1)), "groups:",
-        *(f"  g{number}: {{nodes: any, uses: {{cpu: 1}}, resources: {{app: {{type: task, start: x}}}}}}"
-          for number in range(large.GROUPS))])
+        *(f"  g{number}: {_GROUP}" for number in range(large.GROUPS))])
+
+
+async def other_hosts(daemon):
+    """A heartbeat of each for every new ledger, and each beat."""
+    seq, told, next_at = 0, None, 0.0
+    while True:
+        ledger, now = daemon.node.ledger, daemon.loop.time()
+        if ledger is not told or now >= next_at:
+            seq, told, next_at = seq + 1, ledger, now + daemon.cluster.timing.beat_s
+            daemon.happen(*(Heard("lan", name, f"boot of {name}", 1, Heartbeat(
+                seq, now, ledger.version, f"{number:08x}",
+                tuple(GroupReport(group, one.epoch, "online") for group, one in ledger.groups.items()
+                      if one.owner == name), formats.SHOWN, daemon.cluster.digest,
+                ballot=daemon.node.voting.writer.ballot)) for number, name in enumerate(large.HOSTS[1:], 2)))
+        await asyncio.sleep(0.2)
+
+
+def spread(status):
+    """How many groups are online on each host that is up."""
+    online = Counter(one["owner"] for one in status["groups"].values() if one["state"] == "online")
+    return [online[name] for name, node in status["nodes"].items() if node["state"] == "up"]
+
+
+def into_a_pipe(command):
+    subprocess.run(command, check=True, capture_output=True)
+
+
+def at_a_terminal(command):
+    screen, line = pty.openpty()
+    with subprocess.Popen(command, stdout=line, env={"TERM": "xterm", "COLUMNS": "120", "LINES": "50"}) as typed:
+        os.close(line)
+        with suppress(OSError):         # how Linux tells the end
+            while os.read(screen, 65536):
+                pass
+    os.close(screen)
+    assert typed.returncode == 0
 
 
 async def status_ms(folder):
-    """The whole command with the daemons' work for it."""
+    """The daemon's function alone; and the whole command with the daemon's work for it, into a pipe and in colour."""
     daemon_main.reset = lambda _: sys.exit("a lease has run out: this machine is too busy")     # never end this host
-    text = configuration(folder)
-    machines = [Machine(str(folder / name), name, text) for name in large.HOSTS[:2]]
+    machine = Machine(str(folder), large.HOSTS[0], configuration(folder))
+    machine.boot()
+    await asyncio.sleep(0)
+    await machine.run.begun.wait()
+    daemon, until = machine.run.daemon, time.monotonic() + _STARTS_WITHIN_S
+    others = asyncio.ensure_future(other_hosts(daemon))
     try:
-        for machine in machines:
-            machine.boot()
-        run, began, online = machines[-1].run, time.monotonic(), 0
-        while online < large.GROUPS and time.monotonic() < began + _STARTS_WITHIN_S:
+        while sum(hosts := spread(daemon.status())) < large.GROUPS or len(hosts) < len(large.HOSTS):
+            if time.monotonic() > until:
+                sys.exit(f"only {sum(hosts)} groups have come online, on {len(hosts)} hosts")
             await asyncio.sleep(1)
-            if hasattr(run, "node"):
-                online = sum(one.state == "online" for one in run.node.ledger.groups.values())
-        print(f"{online} groups are online after {time.monotonic() - began:.0f} s", flush=True)
-        command = [sys.executable, "-m", "sundog.cli.main", "--control", machines[-1].smf.control, "status"]
-        return cpu_ms(run.daemon.status), await asyncio.to_thread(cpu_ms, lambda: subprocess.run(
-            command, check=True, capture_output=True, env={**os.environ, "PYTHONPATH": str(TOP / "lib")}))
+        print(f"{sum(hosts)} groups are online on {len(hosts)} hosts, {min(hosts)} to {max(hosts)} on each", flush=True)
+        command = [sys.executable, "-I", TOP / "lib/sundog/launch.py", "-m", "sundog.cli.main",
+                   "--control", machine.smf.control, "status"]
+        return [cpu_ms(daemon.status), *[await asyncio.to_thread(cpu_ms, partial(shown, command))
+                                         for shown in (into_a_pipe, at_a_terminal)]]
     finally:
-        for machine in machines:
-            await machine.kill()
+        others.cancel()
+        await machine.kill()
 
 
 def main():
@@ -96,9 +148,10 @@ def main():
     for lost in (1, 15):
         print(f"placing after the loss of {lost}: {placement_ms(cluster, running, lost):.0f} ms", flush=True)
     with tempfile.TemporaryDirectory(prefix="large-") as folder:
-        answer, command = asyncio.run(status_ms(Path(folder)))
-    print(f"status in the coordinator: {answer:.0f} ms\nsundog status: {command:.0f} ms")
-    return int(first > PLACEMENT_MS or command > STATUS_MS)
+        answer, piped, coloured = asyncio.run(status_ms(Path(folder)))
+    print(f"status in the coordinator: {answer:.0f} ms\nsundog status into a pipe: {piped:.0f} ms\n"
+          f"sundog status at a terminal: {coloured:.0f} ms")
+    return int(first > PLACEMENT_MS or max(piped, coloured) > STATUS_MS)
 
 
 if __name__ == "__main__":
