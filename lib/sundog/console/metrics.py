@@ -14,8 +14,6 @@ from sundog.console.state import Refusal, console_of
 
 #: Prometheus gives a scrape 10 s unless it is told otherwise.
 WITHIN_S = 8.0
-#: In the `why` of a group that is ill (core/ledger/whys.py, which the console may not import).
-_STAYS = "; stays: "
 #: Name after `sundog_` -> labels after `cluster`, and what it is.
 METRICS = {
     "cluster_reachable": ("", "1 if a coordinator of the cluster answers"),
@@ -118,7 +116,7 @@ def _status(status: Answer) -> Samples:
 def _is_ill(group: Answer) -> bool:
     """Every host has the ledger's word; only the owner has findings."""
     found = (*group.get("watch", {}).values(), *group.get("monitors", {}).values())
-    return group["state"] == "online" and (_STAYS in group["why"]
+    return group["state"] == "online" and (bool(group.get("ill"))
                                            or any(one["state"] == "bad" and one.get("acts", True) for one in found))
 
 

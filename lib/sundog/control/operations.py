@@ -58,7 +58,8 @@ OPERATIONS: Dict[str, Operation] = {
     "outages": Operation(COMMAND, READ, {"here": Word("flag", False)},
                          '`"outages": {WINDOW: {GROUP: {"failovers", "planned_s", "unplanned_s"}}}`'
                          ', for `1d` and `30d`'),
-    "status": Operation(COMMAND, READ, {}, '`"status": {…}`'),
+    "status": Operation(COMMAND, READ, {}, '`"status": {…}`. A group\'s `ill` is what does not serve of it while it '
+                        'stays online, by the ledger; else empty'),
     "watch": Operation(COMMAND, READ, {}, '`"status": {…}`, now and at every change', follows=True),
     "explain": Operation(COMMAND, READ, {"group": TEXT},
                          '`"explain": {…}`, as the leader sees it; `seen_by` is null when none answers',

@@ -35,7 +35,8 @@ def test_a_silent_cluster_and_a_missing_part_are_said_and_names_stay_text(tmp_pa
 
 def test_an_online_group_is_ill_by_the_ledger_or_by_what_its_owner_finds():
     bad, stays = {"state": "bad"}, whys.stays_ill("n1", "db: refused", "it has no other node")
-    told = status(stays=group(why=stays), resource=group(watch={"db": bad}), monitor=group(monitors={"page": bad}),
+    told = status(stays=group(why=stays, ill="ill on n1: db: refused"), resource=group(watch={"db": bad}),
+                  monitor=group(monitors={"page": bad}),
                   well=group(watch={"db": {"state": "good"}}), member=group(monitors={"a": {**bad, "acts": False}}),
                   moved=group(why=whys.ill("n2", "db: refused")), off=group(state="offline", why=stays))
     scrape = Scrape({"shop": {"status": told, **dict.fromkeys(("links", "quorum", "monitors", "outages"))}})

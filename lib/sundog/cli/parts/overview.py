@@ -12,8 +12,6 @@ Alone = Mapping[str, str]
 #: Lines of a terminal that are not the answer's: the command, and the next prompt.
 TAKEN = 3
 MOST_NAMES = 6
-#: As whys.stays_ill writes it; the status does without the time that importing the ledger takes.
-STAYS_ILL = "; stays: "
 
 
 def overview(status: Status, alone: Alone, on: Page, every: bool = False, remote: bool = False,
@@ -159,9 +157,8 @@ def trouble(group: Mapping[str, Any]) -> str:
     said = list(show.odd(group).values()) if group["state"] == "online" and not group.get("doing") else []
     said += [f"{name} says: {one['said']}" for name, one in (group.get("monitors") or {}).items()
              if one["state"] == "bad"]
-    # Only the owner has the findings; other hosts learn of an ill group from the ledger's reason.
-    stays_ill = group["state"] == "online" and STAYS_ILL in (group.get("why") or "")
-    return ", ".join(said) or (show.reason(group) if stays_ill else "")
+    # Only the owner has the findings; other hosts learn of an ill group from the ledger.
+    return ", ".join(said) or (show.reason(group) if group.get("ill") else "")
 
 
 def together(said: Iterable[Tuple[str, str]]) -> List[str]:

@@ -6,6 +6,7 @@ from sundog.core.group.objections import misplaced
 from sundog.core.group.placement import Candidate, as_it_is
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
 from sundog.core.ledger.upkeep import done, subject
+from sundog.core.ledger.whys import illness
 from sundog.core.vote import voters
 from sundog.daemon.answers import pulses, upkeep
 from sundog.daemon.answers.progress import under_way
@@ -80,6 +81,7 @@ def _group(daemon: Coordinator, name: str, entry: GroupEntry, load: Load) -> Pla
         entry.state, "disabled" if entry.owner in (None, daemon.name) else "unknown")
     return {"state": entry.state, "owner": entry.owner, "epoch": entry.epoch, "wanted": entry.wanted, "why": entry.why,
             **daemon.since.told(daemon.loop.time(), name), **under_way(daemon.execution, name),
+            "ill": illness(entry) if entry.state == ONLINE else "",
             "waits_for_groups": list(entry.waits_for), "misplaced": misplaced(group, load),
             "resources": {resource.name: seen.get(resource.name, implied) for resource in group.resources},
             "watch": daemon.watched.told(group), "monitors": daemon.watched.answers(group),

@@ -22,8 +22,8 @@ export function groupState(status, group) {
   const owner = status.nodes[group.owner];
   if (["down", "out"].includes(owner?.state)) return owner.detached ? "suspended" : "down";
   if (group.state !== "online") return group.state;
-  // Only the owner has the findings. Other hosts learn of an ill group from the ledger's reason.
-  const ill = group.why?.includes("; stays: ") || findings(group).some(([, one]) => one.state === "bad")
+  // Only the owner has the findings. Other hosts learn of an ill group from the ledger.
+  const ill = group.ill || findings(group).some(([, one]) => one.state === "bad")
     || Object.values(group.resources).includes("maintenance");
   return group.doing || (ill ? "ill" : "online");
 }

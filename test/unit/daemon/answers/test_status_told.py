@@ -1,0 +1,24 @@
+"""What the status tells of links, and of ill groups."""
+from unittest.mock import MagicMock
+
+import pytest
+
+from sundog.core.ledger import whys
+from sundog.core.ledger.ledger import GroupEntry
+from sundog.daemon.answers import status
+
+STAYS = whys.stays_ill("n1", "db: refused", "it has no other node")
+
+
+def test_a_vote_disk_that_was_removed_is_no_lost_link():
+    daemon = MagicMock()
+    daemon.cluster.timing.timeout_s, daemon.cluster.holders = 1, {"kept": None}
+    daemon.node.link_states.return_value = {"public": "up", "disk:kept": "lost", "disk:removed": "down"}
+    assert status._node(daemon, "n2", 0)["links"] == {"public": "up", "disk:kept": "lost"}
+
+
+@pytest.mark.parametrize("state, why, ill", [
+    ("online", STAYS, "ill on n1: db: refused"), ("offline", STAYS, ""), ("online", "first start", ""),
+    ("online", whys.ill("n2", "db: refused"), "")])
+def test_a_group_is_ill_while_it_stays_online_and_not_when_it_has_moved_for_that(state, why, ill):
+    assert status._group(MagicMock(), "web", GroupEntry(state, "n1", why=why), MagicMock())["ill"] == ill
