@@ -6,6 +6,7 @@ import click
 from sundog.cli.parts import names, show
 from sundog.cli.parts.overview import set_aside
 from sundog.cli.parts.patterns import matching
+from sundog.cli.parts.previews import warn
 from sundog.cli.parts.session import EXITS, FAILED, Session, json_option, pass_session
 from sundog.control.client import TEST_S
 
@@ -31,6 +32,7 @@ def command(session: Session, groups: Sequence[str], node: str) -> int:
     status = session.control.status()
     chosen = matching(groups, status["groups"], status["nodes"])
     rows = session.ask(TEST_S, op="preflight", groups=chosen, node=node)["preflight"]
+    warn(session, chosen or status["groups"])
     standbys = [one for one in rows if one["state"] != "active"]
     ready = sum(one["state"] == "ready" for one in standbys)
     table = show.table(("GROUP", "NODE", "STATE", "PROBLEMS"), [

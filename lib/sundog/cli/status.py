@@ -6,7 +6,6 @@ import click
 
 from sundog.cli.parts import elsewhere, names, show
 from sundog.cli.parts.overview import overview
-from sundog.cli.parts.previews import never_good
 from sundog.cli.parts.session import EXITS, NO_DAEMON, Session, json_option, pass_session, until_interrupted
 from sundog.control.client import Control, NoDaemon
 from sundog.errors import SundogError
@@ -49,7 +48,7 @@ def command(session: Session, watch: bool, every: bool, node: str, local: bool) 
     before = CLEAR if sys.stdout.isatty() and not session.json else ""
     with until_interrupted():
         for status in session.control.changes():
-            text = seen(session, status, every, local=True)
+            text = seen(session, status, every)
             click.echo(before, nl=False)
             session.say(text + "\n", status)
     return 0
@@ -64,7 +63,7 @@ def once(session: Session, every: bool, local: bool) -> int:
         return NO_DAEMON
     why = f"{status['node']} is out of the cluster; 'sundog status --local' shows what it knows"
     if local or elsewhere.is_inside(status) or not from_another(session, why, every):
-        session.say(seen(session, status, every, local), status)
+        session.say(seen(session, status, every), status)
     return 0
 
 
@@ -78,7 +77,7 @@ def from_another(session: Session, why: str, every: bool) -> bool:
     return status is not None
 
 
-def seen(session: Session, status: Mapping[str, Any], every: bool, local: bool) -> str:
+def seen(session: Session, status: Mapping[str, Any], every: bool) -> str:
     """As text; "" where JSON is wanted."""
     if session.json:
         return ""
@@ -88,5 +87,4 @@ def seen(session: Session, status: Mapping[str, Any], every: bool, local: bool) 
             alone = Control(session.path, STANDBYS_S).standbys()
         except SundogError:             # a coordinator of an earlier version, or one that has just lost its leader
             pass
-    untried = [line for lines in never_good(session, status, local).values() for line in lines]
-    return overview(status, alone, show.page(), every, more=untried)
+    return overview(status, alone, show.page(), every)

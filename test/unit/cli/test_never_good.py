@@ -1,6 +1,7 @@
 """A monitor that was never good counts from its group's next start: whoever asks for one is warned."""
 import pytest
 
+from sundog.core.ledger import upkeep
 from sundog.monitord.judge import BAD, Look, on_trial
 from unit.cli.test_commands import coordinator, sundog  # noqa: F401 (fixtures)
 from unit.coordinator import group, status
@@ -39,10 +40,27 @@ def test_another_group_warns_only_if_it_takes_this_one_along(monitor, coordinato
     assert ADVICE in sundog("group", "move", "db", "--no-wait")[2]
 
 
-def test_the_status_of_any_host_tells_until_it_is_frozen(monitor, sundog):    # noqa: F811
-    assert ADVICE in sundog("status")[1]
-    monitor["frozen"] = True
+def test_the_status_of_its_host_tells_until_it_is_frozen(monitor, coordinator, sundog):    # noqa: F811
+    coordinator.status["node"] = "n1"
+    coordinator.status["groups"]["web"]["monitors"] = {
+        "page": {"state": "unknown", "said": "refused", "warning": monitor["warning"]},
+        "disk": {"state": "good", "said": "", "warning": "96 % full"}}
+    out = sundog("status")[1]
+    assert ADVICE in out and out.count("never been good") == 1
+    coordinator.status["maintenance"] = [{"what": upkeep.subject(upkeep.key("web.page")), "done": "suspended",
+                                          "until": None, "since": 0, "reason": "it is wrong", "by": "ann"}]
     assert ADVICE not in sundog("status")[1]
+
+
+def test_a_status_does_not_wait_for_the_hosts_of_monitors(monitor, coordinator, sundog):    # noqa: F811
+    assert sundog("status")[0] == 0
+    assert [one["op"] for one in coordinator.asked] == ["status", "standbys"]
+
+
+def test_preflight_warns_of_the_groups_that_it_tries(monitor, coordinator, sundog):    # noqa: F811
+    coordinator.answers["preflight"] = {"preflight": []}
+    assert ADVICE in sundog("preflight")[2]
+    assert sundog("preflight", "db")[2] == ""
 
 
 def test_a_refused_question_holds_up_no_move(monitor, coordinator, sundog):    # noqa: F811

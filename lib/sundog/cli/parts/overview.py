@@ -14,12 +14,8 @@ TAKEN = 3
 MOST_NAMES = 6
 
 
-def overview(status: Status, alone: Alone, on: Page, every: bool = False, remote: bool = False,
-             more: Sequence[str] = ()) -> str:
-    """`every`: a line for each group, even where a terminal has no room for that. `remote`: of another host.
-
-    `more`: what is wrong besides, and not in the status.
-    """
+def overview(status: Status, alone: Alone, on: Page, every: bool = False, remote: bool = False) -> str:
+    """`every`: a line for each group, even where a terminal has no room for that. `remote`: of another host."""
     lease = status.get("lease_s")
     first = (f"cluster {status['cluster']}, configuration {status.get('config_version')}, "
              f"ledger {status.get('version')}; leader {status.get('leader') or 'none'}; "
@@ -28,7 +24,7 @@ def overview(status: Status, alone: Alone, on: Page, every: bool = False, remote
     if status.get("mode") == "single":
         first, alone = f"single host {status['node']}, configuration {status.get('config_version')}", {}
     lines = [line for text in (first, status.get("waits")) if text for line in show.wrapped(local(text), on.width)]
-    lines += section("WRONG", [*wrong(status, alone), *more], on, "red")
+    lines += section("WRONG", wrong(status, alone), on, "red")
     lines += section("MAINTENANCE", [*maintenance(status), *detached(status)], on, "yellow")
     moving = [show.under_way(name, group) for name, group in status["groups"].items()]
     lines += section("UNDER WAY", [line for line in moving if line], on, "yellow")
@@ -124,7 +120,16 @@ def wrong(status: Status, alone: Alone) -> List[str]:
             *together((name, f"no other host could take it: {why}") for name, why in alone.items()),
             *together((name, f"{group['misplaced']}; see 'sundog balance'") for name, group in of_groups
                       if group.get("misplaced")),
-            *fence_troubles(status), *dropped(status)]
+            *fence_troubles(status), *dropped(status), *never_good(status)]
+
+
+def never_good(status: Status) -> List[str]:
+    """Of this host's groups: only the owner has the findings."""
+    frozen = {one["what"] for one in status.get("maintenance") or ()}
+    lines = (show.never_good(name, monitor, status["node"], one["warning"]) for name, group in status["groups"].items()
+             for monitor, one in (group.get("monitors") or {}).items()
+             if one.get("warning") and f"{name}.{monitor}" not in frozen)
+    return [line for line in lines if line]
 
 
 def not_emptied(status: Status) -> List[str]:

@@ -10,7 +10,6 @@ from sundog.cli.parts.wait import Aim
 from sundog.control.client import Control
 from sundog.errors import SundogError
 from sundog.language import local
-from sundog.monitord.judge import NEVER_GOOD
 
 _WITHIN_S = 120.0
 #: A warning is left out when it takes longer.
@@ -48,18 +47,15 @@ def _stopped(found: Sequence[Mapping[str, Any]]) -> Set[str]:
             if not one["refusal"] and one["from"] != one["to"]}
 
 
-def never_good(session: Session, status: Mapping[str, Any], here: bool = False) -> Dict[str, List[str]]:
-    """By group, a line for each monitor that counts only from its next start. `here`: no other host is asked."""
+def never_good(session: Session, status: Mapping[str, Any]) -> Dict[str, List[str]]:
+    """By group, a line for each monitor that counts only from its next start. The groups' hosts are asked."""
     found: Dict[str, List[str]] = {}
     if any(group["state"] == "online" and group.get("monitors") for group in status["groups"].values()):
         with suppress(SundogError):
-            for one in Control(session.path, _WARNING_S).ask(op="monitors", here=here)["monitors"]:
-                if one["group"] and not one["frozen"] and one.get("warning", "").startswith(NEVER_GOOD):
-                    name = f"{one['group']}.{one['monitor']}"
-                    found.setdefault(one["group"], []).append(
-                        f"monitor {name} has never been good, and may restart and move {one['group']} after its next "
-                        f"start; try it: 'sundog monitor test {name} --node {one['node']}'; then correct it, or "
-                        f"'sundog monitor freeze {name}'")
+            for one in Control(session.path, _WARNING_S).ask(op="monitors")["monitors"]:
+                if one["group"] and not one["frozen"] and one.get("warning") \
+                        and (line := show.never_good(one["group"], one["monitor"], one["node"], one["warning"])):
+                    found.setdefault(one["group"], []).append(line)
     return found
 
 

@@ -188,6 +188,15 @@ def asides(group: Mapping[str, Any]) -> List[str]:
               if one["state"] == "bad")]
 
 
+def never_good(group: str, monitor: str, node: str, warning: str) -> str:
+    """What to do about a monitor that counts only from its group's next start; empty for any other warning."""
+    from sundog.monitord.judge import NEVER_GOOD
+    name = f"{group}.{monitor}"
+    return (f"monitor {name} has never been good, and may restart and move {group} after its next start; try it: "
+            f"'sundog monitor test {name} --node {node}'; then correct it, or 'sundog monitor freeze {name}'"
+            if warning.startswith(NEVER_GOOD) else "")
+
+
 def under_way(name: str, group: Mapping[str, Any]) -> str:
     """"web is stopping on n1 for 12 s: zone web1 shuts down"; empty where nothing is under way."""
     if group.get("waits_for_groups"):
