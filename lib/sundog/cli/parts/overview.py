@@ -1,4 +1,5 @@
 """The whole cluster at a glance: what is wrong first, then what runs where. Pure: from the status alone."""
+from datetime import datetime, timezone
 from typing import Any, Dict, Iterable, List, Mapping, Sequence, Tuple
 
 from sundog.cli.parts import show
@@ -24,7 +25,9 @@ def overview(status: Status, alone: Alone, on: Page, every: bool = False, remote
     if status.get("mode") == "single":
         first, alone = f"single host {status['node']}, configuration {status.get('config_version')}", {}
     lines = [line for text in (first, status.get("waits")) if text for line in show.wrapped(local(text), on.width)]
-    lines += section("WRONG", wrong(status, alone), on, "red")
+    troubles = {name: text for name, group in status["groups"].items()
+                if (text := unheard(status, group) or trouble(group))}
+    lines += section("WRONG", wrong(status, troubles, alone), on, "red")
     lines += section("MAINTENANCE", [*maintenance(status), *detached(status)], on, "yellow")
     moving = [show.under_way(name, group) for name, group in status["groups"].items()]
     lines += section("UNDER WAY", [line for line in moving if line], on, "yellow")
@@ -33,7 +36,8 @@ def overview(status: Status, alone: Alone, on: Page, every: bool = False, remote
            for line in show.wrapped(local(text), on.width, "  ")]
     end = ["", *end] if end else []
     room = on.height - TAKEN - len(lines) - len(end) - 2
-    return "\n".join([*lines, "", *groups(status, on, 0 if every else max(room, 1) if on.height else 0), *end])
+    table = groups(status, troubles, on, 0 if every else max(room, 1) if on.height else 0)
+    return "\n".join([*lines, "", *table, *end])
 
 
 def section(head: str, said: Sequence[str], on: Page, colour: str) -> List[str]:
@@ -66,7 +70,6 @@ def versions(status: Status) -> List[str]:
 
 def when(seconds: float) -> str:
     """An instant of a wall clock, as this host shows it."""
-    from datetime import datetime, timezone
     return show.clock(datetime.fromtimestamp(seconds, timezone.utc).isoformat())
 
 
@@ -85,32 +88,29 @@ def links(states: Mapping[str, str]) -> str:
                      + ([f"{up} up"] if up else [])) or "-"
 
 
-def groups(status: Status, on: Page, room: int) -> List[str]:
+def groups(status: Status, troubles: Mapping[str, str], on: Page, room: int) -> List[str]:
     """The table of groups. Where more than `room` lines are needed, those that are well are counted (0: no bound)."""
-    rows = show.group_rows(status)
-    if on.width:                        # what is to say of single resources stands further up
-        rows = [(*row[:4], show.count(group), row[5]) for row, group in zip(rows, status["groups"].values())]
-    more = 0
-    if room and len(rows) > room:
-        kept = [row for row, group in zip(rows, status["groups"].values())
-                if not well(group) or unheard(status, group)]
-        more, rows = len(rows) - len(kept), kept
+    shown = status["groups"]
+    if room and len(shown) > room:
+        shown = {name: group for name, group in shown.items() if name in troubles or not at_rest(group)}
+    # At a terminal, what is to say of single resources stands further up.
+    rows, more = show.group_rows({"groups": shown}, brief=bool(on.width)), len(status["groups"]) - len(shown)
     told = f"{more} {'more ' if rows else ''}groups are online and well: 'sundog status --all' has a line for each"
     return [*(show.table(show.GROUP_HEAD, rows, on, cut=True).split("\n") if rows or not more else []),
             *([local(told)] if more else [])]
 
 
-def well(group: Mapping[str, Any]) -> bool:
-    return bool(group["state"] == "online" and not group.get("doing") and not trouble(group))
+def at_rest(group: Mapping[str, Any]) -> bool:
+    return bool(group["state"] == "online" and not group.get("doing"))
 
 
-def wrong(status: Status, alone: Alone) -> List[str]:
+def wrong(status: Status, troubles: Mapping[str, str], alone: Alone) -> List[str]:
     """What an operator should see to, the worst first."""
     of_groups = status["groups"].items()
     outside = status["nodes"].get(status["node"], {}).get("state") == "out"
     lost = [] if status.get("leader") else [f"{status['node']} hears no leader: what it shows of other hosts may be "
                                             "old; ask one of them, too"]
-    return [*lost, *together((name, unheard(status, group) or trouble(group)) for name, group in of_groups),
+    return [*lost, *together(troubles.items()),
             *(f"{name}: {'not in the cluster' if node['state'] == 'out' else node['state']} for "
               f"{show.age(node.get('since_s'))}" for name, node in status["nodes"].items() if node["state"] != "up"
               and not (outside and node["state"] == "unknown")),

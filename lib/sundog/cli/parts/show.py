@@ -1,10 +1,9 @@
 """How answers look: tables, ages, reasons. A terminal gets colours and lines that fit, a pipe plain columns."""
 import re
-import shutil
 import sys
-import textwrap
+from datetime import date, datetime
 from functools import lru_cache
-from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, Dict, Iterator, List, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.cli.parts.colour import coloured
 from sundog.language import local
@@ -38,16 +37,23 @@ class Page(NamedTuple):
 
 
 def page() -> Page:
-    return Page(*shutil.get_terminal_size()) if sys.stdout.isatty() else Page()
+    if not sys.stdout.isatty():
+        return Page()
+    import shutil
+    return Page(*shutil.get_terminal_size())
 
 
 def table(head: Row, rows: Sequence[Row], on: Optional[Page] = None, cut: bool = False) -> str:
     """The rows under their heads, the columns aligned. `cut`: the last column is cut, rather than wrapped."""
     worded = lru_cache(maxsize=None)(local)             # hundreds of rows say the same
-    rows = [[_widened(printable(worded(cell) if name in _WORDY else cell)) for name, cell in zip(head, row)]
-            for row in rows]
+    rows = [_laid_out([worded(cell) if name in _WORDY else cell for name, cell in zip(head, row)]) for row in rows]
     head, width = [_widened(local(name)) for name in head], (on or page()).width
     return (drawn(head, rows, width, cut) if width else plain(head, rows)).replace(_HALF, "")
+
+
+def _laid_out(row: Row) -> Row:
+    whole = "".join(row)
+    return row if whole.isascii() and whole.isprintable() else [_widened(printable(cell)) for cell in row]
 
 
 def _widened(text: str) -> str:
@@ -59,11 +65,11 @@ def _widened(text: str) -> str:
 
 def plain(head: Row, rows: Sequence[Row]) -> str:
     widths = widths_of(head, rows)
-    return "\n".join("  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip() for row in (head, *rows))
+    return "\n".join("  ".join(map(str.ljust, row, widths)).rstrip() for row in (head, *rows))
 
 
 def widths_of(head: Row, rows: Sequence[Row]) -> List[int]:
-    return [max(len(row[column]) for row in (head, *rows)) for column in range(len(head))]
+    return [max(map(len, column)) for column in zip(head, *rows)]
 
 
 def printable(text: str) -> str:
@@ -97,6 +103,7 @@ def wrapped(text: str, width: int, indent: str = "") -> List[str]:
     """At least one line; a width of 0 has room for all."""
     if not width:
         return [text]
+    import textwrap
     text = _widened(text)
     # A break between the halves of a character makes the next line one column longer.
     lines = textwrap.wrap(text, max(width - (_HALF in text), 1), subsequent_indent=indent, break_on_hyphens=False)
@@ -115,21 +122,24 @@ def age(seconds: Any) -> str:
 
 def clock(instant: Optional[str]) -> str:
     """When something was, as this host's clock shows it: 12:03:10, or with its date if that is not today."""
-    from datetime import datetime
     try:
         at = datetime.fromisoformat((instant or "").replace("Z", "+00:00")).astimezone()
     except ValueError:
         return ""
-    return f"{at:%H:%M:%S}" if at.date() == datetime.now().date() else f"{at:%Y-%m-%d %H:%M}"
+    day, time = at.date(), at.time()
+    return time.isoformat("seconds") if day == date.today() else f"{day} {time.isoformat('minutes')}"
 
 
 def node_rows(status: Mapping[str, Any]) -> List[Row]:
     """NODE STATE FOR LINKS GROUPS"""
+    held: Dict[Optional[str], List[str]] = {}
+    for name, group in status["groups"].items():
+        if group["state"] != "offline":
+            held.setdefault(group.get("owner"), []).append(name)
     rows: List[Row] = []
     for name, node in status["nodes"].items():
         links = ", ".join(f"{link} {state}" for link, state in node.get("links", {}).items()) or "-"
-        groups = " ".join(group for group, entry in status["groups"].items()
-                          if entry.get("owner") == name and entry["state"] != "offline") or "-"
+        groups = " ".join(held.get(name, ())) or "-"
         mark = "*" if name == status.get("leader") else ""
         rows.append((name + mark, node["state"], age(node.get("since_s")), links, groups))
     return rows
@@ -139,13 +149,14 @@ NODE_HEAD = ("NODE", "STATE", "FOR", "LINKS", "GROUPS")
 GROUP_HEAD = ("GROUP", "STATE", "FOR", "NODE", "RESOURCES", "WHY")
 
 
-def group_rows(status: Mapping[str, Any]) -> List[Row]:
+def group_rows(status: Mapping[str, Any], brief: bool = False) -> List[Row]:
+    """`brief`: resources are only counted."""
     rows: List[Row] = []
     for name, group in status["groups"].items():
         owner = group.get("owner") if group["state"] != "offline" else None
         state = group["state"] if group.get("wanted") in (None, "online") or group["state"] != "offline" else "off"
         lasts = f"{'>' if group.get('earlier') else ''}{age(group.get('since_s'))}"
-        rows.append((name, state, lasts, owner or "-", resources(group), reason(group) or "-"))
+        rows.append((name, state, lasts, owner or "-", resources(group, brief), reason(group) or "-"))
     return rows
 
 
@@ -155,37 +166,35 @@ def reason(group: Mapping[str, Any]) -> str:
     return f"{why} ({since})" if why and since and not group.get("why_earlier") else why
 
 
-def resources(group: Mapping[str, Any]) -> str:
-    """How many resources are online and well, and what is to say of the others."""
-    well = count(group)
-    said = [*odd(group).values(), *asides(group)]
-    return f"{well} ({', '.join(said)})" if said and well != "-" else well
-
-
-def count(group: Mapping[str, Any]) -> str:
-    """"2/3": so many are online and well."""
+def resources(group: Mapping[str, Any], brief: bool = False) -> str:
+    """"2/3": so many are online and well; and what is to say of the others, unless it is to be `brief`."""
     states: Dict[str, str] = group.get("resources") or {}
     if not states or group["state"] == "offline" and set(states.values()) <= {"offline", "disabled"}:
         return "-"
-    return f"{len(states) - len(odd(group))}/{len(states)}"
+    strange = odd(group)
+    well = f"{len(states) - len(strange)}/{len(states)}"
+    said = [] if brief else [*strange.values(), *asides(group, strange)]
+    return f"{well} ({', '.join(said)})" if said else well
 
 
 def odd(group: Mapping[str, Any]) -> Dict[str, str]:
     """What is to say of each resource that is not online, or does not serve."""
     states: Dict[str, str] = group.get("resources") or {}
-    ill = {name: f"{name} ill: {printable(one.get('said') or 'it does not serve')}"
-           for name, one in (group.get("watch") or {}).items() if one["state"] == "bad" and name in states}
-    return {**{name: f"{name} {state}" for name, state in states.items() if state != "online"},
-            **{name: said for name, said in ill.items() if states[name] == "online"}}
+    found = {name: f"{name} {state}" for name, state in states.items() if state != "online"}
+    for name, one in (group.get("watch") or {}).items():
+        if one["state"] == "bad" and states.get(name) == "online":
+            found[name] = f"{name} ill: {printable(one.get('said') or 'it does not serve')}"
+    return found
 
 
-def asides(group: Mapping[str, Any]) -> List[str]:
-    """Resources that nobody looks at, and what monitors say."""
-    states, strange = group.get("resources") or {}, odd(group)
-    return [*(f"{name} not watched" for name, one in (group.get("watch") or {}).items()
-              if one["state"] == "off" and name in states and name not in strange),
-            *(f"{name} says: {printable(one['said'])}" for name, one in (group.get("monitors") or {}).items()
-              if one["state"] == "bad")]
+def asides(group: Mapping[str, Any], strange: Mapping[str, str]) -> Iterator[str]:
+    """Resources that nobody looks at, other than the `strange` ones, and what monitors say."""
+    for name, one in (group.get("watch") or {}).items():
+        if one["state"] == "off" and name in group["resources"] and name not in strange:
+            yield f"{name} not watched"
+    for name, one in (group.get("monitors") or {}).items():
+        if one["state"] == "bad":
+            yield f"{name} says: {printable(one['said'])}"
 
 
 def never_good(group: str, monitor: str, node: str, warning: str) -> str:

@@ -89,8 +89,14 @@ def test_each_hosts_version_is_shown():
 
 def test_a_group_that_stays_ill_is_wrong_on_every_host():
     why = whys.stays_ill("n1", "db: no answer", "no other node")
-    told = forty(shop7=group(why=why, ill="ill on n1: db: no answer"), shop8=group(why=whys.ill("n3", "db: it has moved for that")),
+    told = forty(shop7=group(why=why, ill="ill on n1: db: no answer"),
+                 shop8=group(why=whys.ill("n3", "db: it has moved for that")),
                  shop9=group(monitors={"page": {"state": "bad", "said": "refused"}}))
     lines = bare(overview(told, {}, TERMINAL))
     assert lines[2:5] == ["WRONG", f"  shop7: {why}", "  shop9: page says: refused"]
     assert lines[-1].startswith("38 more groups are online and well")
+
+
+def test_of_a_coordinator_that_does_not_tell_what_is_ill_the_reason_is_still_shown():
+    why = whys.stays_ill("n1", "db: no answer", "no other node")
+    assert why in overview(forty(shop7=group(why=why)), {}, Page())
