@@ -239,7 +239,7 @@ def carry_out_all(session: Session, aims: Sequence[Aim], timeout: Optional[float
             ends[aim.group] = End(False, error.what)
             late.append(aim.group)
     failed = [name for name, end in ends.items() if not end.ok]
-    session.facts["groups"] = [{"group": name, **vars(end)} for name, end in ends.items()]
+    session.facts["groups"] = [{"group": name, **end._asdict()} for name, end in ends.items()]
     if not (failed and session.json):
         session.say("\n".join("; ".join(filter(None, (end.text, end.remedy))) for end in ends.values()),
                     {"ok": True, **session.facts})

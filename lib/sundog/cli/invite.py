@@ -3,8 +3,8 @@ import time
 
 import click
 
+from sundog.cli.here.configuration import brought
 from sundog.cli.parts.session import EXITS, Session, TimedOut, json_option, pass_session
-from sundog.cli.quorum import brought
 from sundog.errors import SundogError
 from sundog.joining import code, here
 from sundog.joining.door import Door, PortInUse

@@ -7,8 +7,8 @@ from typing import List, Sequence, Tuple
 
 import click
 
+from sundog.cli.here.configuration import read
 from sundog.cli.parts.session import EXITS, Failed, Session, TimedOut, json_option, pass_session
-from sundog.cli.quorum import read
 from sundog.config.install import DIRECTORY, write, write_whole
 from sundog.config.load import text_of
 from sundog.config.model import Cluster, DiskHolder, DiskLink, WitnessHolder

@@ -1,15 +1,12 @@
 """`sundog log`: what coordinators decided and saw, from their journals; and a line of the operator's own."""
 from contextlib import suppress
 from datetime import datetime
-from difflib import get_close_matches
 from typing import Collection, Dict, Iterator, Optional, Sequence, Set, Tuple
 
 import click
 
 from sundog.cli.parts import journals, names, show
-from sundog.cli.parts.overview import named
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session, until_interrupted
-from sundog.codes import CODES
 from sundog.config.fields import BadValue
 from sundog.errors import SundogError
 from sundog.incident import entries
@@ -98,6 +95,8 @@ def command(session: Session, lines: Optional[int], follow: bool, advice: bool, 
 
 def mistyped(session: Session, choice: Choice, files: Sequence[str]) -> Iterator[str]:
     """A line for each word of the choice that names nothing."""
+    from sundog.cli.parts.overview import named
+    from sundog.codes import CODES
     yield from (f"there is no code {code!r}{meant(code, CODES)}" for code in choice.codes if code not in CODES)
     asked = dict.fromkeys([*(("group", name) for name in choice.groups),
                            *(("node", name) for name in (*choice.nodes, *choice.hosts))])
@@ -108,6 +107,7 @@ def mistyped(session: Session, choice: Choice, files: Sequence[str]) -> Iterator
 
 
 def meant(word: str, known: Collection[str]) -> str:
+    from difflib import get_close_matches
     return "".join(f"; did you mean {one}?" for one in get_close_matches(word, list(known), 1))
 
 

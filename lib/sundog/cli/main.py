@@ -2,6 +2,12 @@
 
 A subcommand's module is imported only when it is called: the command starts fast.
 """
+import gc
+
+if __name__ == "__main__":
+    # Before the imports, which make many objects and no garbage. A command that goes on for long still collects.
+    gc.set_threshold(100_000)
+
 import os
 import sys
 from contextlib import closing
@@ -114,7 +120,9 @@ def run(args: Optional[Sequence[str]] = None) -> int:
 
 
 def main() -> None:
-    sys.exit(printing("sundog", run))
+    status = printing("sundog", run)
+    gc.freeze()                         # or Python searches all modules for garbage, several times, as it ends
+    sys.exit(status)
 
 
 if __name__ == "__main__":

@@ -1,19 +1,11 @@
 """`sundog node`: the hosts of the cluster."""
-import os
-from pathlib import Path
-from typing import Set, Tuple
+from typing import Tuple
 
 import click
 
-from sundog.cli.apply import put_in_force
 from sundog.cli.group import goes_on, waiting
 from sundog.cli.parts import maintenance, names, previews, show
 from sundog.cli.parts.session import EXITS, Session, json_option, pass_session
-from sundog.cli.quorum import brought, read
-from sundog.config.edit import CannotEdit, with_node, without_node
-from sundog.config.install import DIRECTORY
-from sundog.config.load import text_of
-from sundog.config.model import Cluster
 from sundog.control.client import END, START
 
 
@@ -61,11 +53,15 @@ def add(session: Session, name: str, addresses: Tuple[str, ...]) -> None:
     Example:
       sundog node add n3 --address 10.0.0.3 --address 192.168.7.3
     """
+    from sundog.cli.apply import put_in_force
+    from sundog.cli.here.configuration import brought, in_force, of_nodes
+    from sundog.config.edit import CannotEdit, with_node
+    from sundog.config.install import DIRECTORY
     old = in_force(session)
     if name in old.nodes:
         raise CannotEdit(f"{name} is a node of the cluster already", "sundog node list")
     quoted = ", ".join(f'"{one}"' if ":" in one else one for one in addresses)
-    new = edited(with_node(old.source, name, f"{{addresses: [{quoted}]}}"), {*old.nodes, name})
+    new = of_nodes(with_node(old.source, name, f"{{addresses: [{quoted}]}}"), {*old.nodes, name})
     text, version = put_in_force(session, new)
     warnings = brought(old, new)
     told = "\n".join((text, *warnings))
@@ -88,8 +84,11 @@ def remove(session: Session, name: str) -> None:
     Example:
       sundog node remove n3
     """
+    from sundog.cli.apply import put_in_force
+    from sundog.cli.here.configuration import brought, in_force, of_nodes
+    from sundog.config.edit import without_node
     old = in_force(session)
-    new = edited(without_node(old.source, name), {*old.nodes} - {name})
+    new = of_nodes(without_node(old.source, name), {*old.nodes} - {name})
     text, version = put_in_force(session, new)
     warnings = brought(old, new)
     told = "\n".join((text, *warnings))
@@ -138,21 +137,3 @@ def resume(session: Session, name: str) -> None:
       sundog node resume n1
     """
     maintenance.ask(session, "resume", node=name)
-
-
-def in_force(session: Session) -> Cluster:
-    """The configuration of the cluster, if that is what this host's file says. Raises ConfigError, CannotEdit."""
-    path = os.path.join(DIRECTORY, "cluster.yaml")
-    found = read(text_of(Path(path)), path)
-    if found.digest != session.control.quorum()["config_digest"]:
-        raise CannotEdit(f"{path} is not the configuration in force", "sundog apply it first, or put the other back")
-    return found
-
-
-def edited(text: str, nodes: Set[str]) -> Cluster:
-    """What was edited, if it is what was meant. Raises ConfigError, CannotEdit."""
-    found = read(text, f"{DIRECTORY}/cluster.yaml as changed")
-    if set(found.nodes) != nodes:
-        raise CannotEdit("the nodes are written in a way that is not understood", "change the file by hand, and sundog "
-                         "apply it")
-    return found

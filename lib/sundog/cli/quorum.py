@@ -1,18 +1,11 @@
 """`sundog quorum`: who votes, and changing that while groups run."""
-import os
 import time
-from pathlib import Path
 from typing import Any, Callable, Dict, List, Optional, Tuple
 
 import click
 
 from sundog.cli.parts import show
 from sundog.cli.parts.session import EXITS, Session, TimedOut, json_option, pass_session
-from sundog.config.edit import CannotEdit, with_holder, without_holder
-from sundog.config.install import DIRECTORY, named
-from sundog.config.load import Reading, examine, text_of
-from sundog.config.model import Cluster, DiskHolder, PassiveHolder
-from sundog.config.problems import WARNING, ConfigError
 
 _LOOK_S = 0.2
 _WITHIN_S = 30.0
@@ -87,6 +80,7 @@ def add(session: Session, name: str, disks: Tuple[str, ...], witness: Optional[s
       sundog quorum add disk1 --disk n1=/dev/rdsk/c1t5d0s6 --disk n2=/dev/rdsk/c3t5d0s6
       sundog quorum add w1 --witness 10.9.0.9
     """
+    from sundog.config.edit import with_holder
     if bool(disks) == (witness is not None):
         raise click.UsageError("name what is to vote: --disk DEVICE or --witness ADDRESS")
     spec = disk_spec(disks) if witness is None else witness_spec(witness)
@@ -126,19 +120,15 @@ def remove(session: Session, name: str) -> None:
     Example:
       sundog quorum remove disk1
     """
+    from sundog.config.edit import without_holder
     change(session, lambda text: without_holder(text, name), (), (name,))
 
 
 def change(session: Session, edit: Edit, coming: Tuple[str, ...], going: Tuple[str, ...]) -> None:
     """Edit the configuration in force, apply it, and wait until the ledger has these holders."""
-    path = Path(DIRECTORY) / "cluster.yaml"
-    old = read(text_of(path), str(path))
-    if old.digest != session.control.quorum()["config_digest"]:
-        raise CannotEdit(f"{path} is not the configuration in force", "sundog apply it first, or put the other back")
-    new = read(edit(old.source), f"{path} as changed")
-    if {*old.holders, *coming} - {*going} != set(new.holders):
-        raise CannotEdit(f"{path}: the quorum section is written in a way that is not understood",
-                         "change quorum.holders by hand, and sundog apply it")
+    from sundog.cli.here.configuration import brought, in_force, must_be_usable, of_holders
+    old = in_force(session)
+    new = of_holders(edit(old.source), {*old.holders, *coming} - {*going})
     for name in coming:
         must_be_usable(new, new.holders[name])
     session.control.apply(new.source, dict(new.files))
@@ -157,44 +147,6 @@ def change(session: Session, edit: Edit, coming: Tuple[str, ...], going: Tuple[s
     warnings = brought(old, new)
     session.say("\n".join((f"the vote holders are {', '.join(sorted(names))}", *warnings)),
                 {"ok": True, "voters": sorted(names), "warnings": warnings})
-
-
-def must_be_usable(cluster: Cluster, holder: PassiveHolder) -> None:
-    """Raises DiskUnusable, DiskFailed, CannotEdit for a partition that this host has and that would not vote."""
-    here = os.uname().nodename.split(".")[0]
-    if not isinstance(holder, DiskHolder) or not os.path.exists(holder.on(here)):
-        return
-    device = holder.on(here)
-    from sundog.link.key import load_key
-    from sundog.link.partition import initdisk
-    key = load_key(cluster.key_file)
-    initdisk.must_be_usable(device, cluster.name, tuple(cluster.nodes), key)
-    life = initdisk.life(device, cluster.name, key)
-    for other in cluster.holders.values():
-        if life and other != holder and isinstance(other, DiskHolder) \
-                and initdisk.life(other.on(here), cluster.name, key) == life:
-            raise CannotEdit(f"{device} is the same partition as {other.on(here)}, which votes as {other.name}",
-                             "choose one on another disk; 'format' lists the disks, and stmsboot(8) joins their paths")
-
-
-def read(text: str, name: str) -> Cluster:
-    """A configuration with the files beside the one in force. Raises ConfigError."""
-    reading = examined(text, name)
-    if reading.cluster is None:
-        raise ConfigError(reading.problems)
-    return reading.cluster
-
-
-def examined(text: str, name: str) -> Reading:
-    from sundog.resource import parameters
-    return examine(text, name=name, types=parameters(), fetch=lambda file: text_of(Path(named(DIRECTORY, file))))
-
-
-def brought(old: Cluster, new: Cluster) -> List[str]:
-    """Warnings that a change brings with it: of three votes two are left, for instance."""
-    before, after = ([f"{one.severity}: {one.text}; {one.remedy}" for one in examined(cluster.source, "").problems
-                      if one.severity == WARNING] for cluster in (old, new))
-    return [one for one in after if one not in before]
 
 
 @command.command("init-disk", epilog=EXITS)
@@ -216,9 +168,10 @@ def init_disk(session: Session, device: str, force: str) -> None:
       sundog quorum init-disk /dev/rdsk/c0t5d0s6 --force ufs
       sundog quorum init-disk /dev/rdsk/c0t5d0s6 --force sundog:shop
     """
+    from sundog.cli.here.configuration import on_disk
     from sundog.link.key import load_key
     from sundog.link.partition.initdisk import initialise
-    cluster = read(text_of(Path(DIRECTORY) / "cluster.yaml"), os.path.join(DIRECTORY, "cluster.yaml"))
+    cluster = on_disk()
     nodes: List[str] = sorted(cluster.nodes)
     life = initialise(device, cluster.name, tuple(nodes), load_key(cluster.key_file), force)
     session.say(f"{device} is labelled for cluster {cluster.name}, life {life}",

@@ -331,12 +331,19 @@ def test_every_command_has_help_with_an_example_and_exit_statuses(sundog: Sundog
     assert "--json" in out
 
 
-def test_a_status_imports_neither_yaml_nor_rich_nor_asyncio(coordinator: Coordinator) -> None:
-    program = ("import sys; from sundog.cli.main import run; "
-               "code = run(['--control', sys.argv[1], 'status']); print(*sys.modules); sys.exit(code)")
-    done = subprocess.run([sys.executable, "-c", program, coordinator.path], capture_output=True, text=True, check=True,
-                          env={"PYTHONPATH": str(Path(__file__).parents[3] / "lib")})
-    assert not {"yaml", "rich", "asyncio", "ipaddress", "sundog.config.load"} & set(done.stdout.split())
+@pytest.mark.parametrize("words", ["status", "explain web", "group move web --no-wait", "node list", "log",
+                                   "node resume n1", "monitor list", "quorum status"])
+def test_a_command_that_only_asks_the_coordinator_imports_little(coordinator: Coordinator, words: str) -> None:
+    coordinator.answers["monitors"] = {"monitors": []}
+    coordinator.quorum = {"holders": {}, "majority": [], "leader": "n1", "changing": False, "waits": "",
+                          "this_node": {"distrust": ""}}
+    program = ("import sys, click; before = set(sys.modules); from sundog.cli.main import run; "
+               "code = run(sys.argv[1:]); print(*set(sys.modules) - before); sys.exit(code)")
+    done = subprocess.run([sys.executable, "-c", program, "--control", coordinator.path, *words.split()], check=True,
+                          capture_output=True, text=True, env={"PYTHONPATH": str(Path(__file__).parents[3] / "lib")})
+    assert not set(done.stdout.splitlines()[-1].split()) & {
+        "yaml", "rich", "asyncio", "ipaddress", "socket", "shutil", "textwrap", "difflib", "pathlib",
+        "sundog.config.model", "sundog.core", "sundog.codes", "sundog.monitord"}
 
 
 def test_what_a_command_of_the_host_printed_does_not_command_the_terminal(

@@ -6,7 +6,7 @@ from typing import Iterator, List
 
 import pytest
 
-from sundog.cli import quorum
+from sundog.cli.here import configuration
 from sundog.cli.main import run
 from sundog.link.partition.initdisk import initialise
 from unit.coordinator import Coordinator
@@ -25,13 +25,13 @@ links: {{public: {{type: lan, network: 10.0.0.0/24}}}}
 @pytest.fixture
 def coordinator(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Coordinator]:
     """Of a cluster that has the vote holder disk1 as soon as its configuration names it."""
-    monkeypatch.setattr(quorum, "DIRECTORY", str(tmp_path))
+    monkeypatch.setattr(configuration, "DIRECTORY", str(tmp_path))
     (tmp_path / "key").touch(0o600)
     (tmp_path / "key").write_bytes(base64.b64encode(KEY))
     text = CLUSTER.format(folder=tmp_path)
     (tmp_path / "cluster.yaml").write_text(text)
     server = Coordinator(str(tmp_path / "control"))
-    server.quorum = {"config_digest": quorum.read(text, "").digest, "holders": {"disk1": {"votes": 1}},
+    server.quorum = {"config_digest": configuration.read(text, "").digest, "holders": {"disk1": {"votes": 1}},
                      "changing": False, "waits": ""}
     thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
     thread.start()
@@ -96,7 +96,7 @@ def test_a_second_path_to_a_partition_that_votes_is_refused(coordinator: Coordin
     initialise(str(tmp_path / "c2"), "shop", ("n1", "n2"), KEY, "")
     text = CLUSTER.format(folder=tmp_path) + f"quorum: {{holders: {{disk0: {{type: disk, device: {tmp_path}/c2}}}}}}\n"
     (tmp_path / "cluster.yaml").write_text(text)
-    coordinator.quorum["config_digest"] = quorum.read(text, "").digest
+    coordinator.quorum["config_digest"] = configuration.read(text, "").digest
     assert add(coordinator, tmp_path / "c3") == 2
     assert f"{tmp_path}/c3 is the same partition as {tmp_path}/c2, which votes as disk0" in capsys.readouterr().err
     assert applied(coordinator) == []
@@ -105,6 +105,6 @@ def test_a_second_path_to_a_partition_that_votes_is_refused(coordinator: Coordin
 def test_a_change_tells_the_warnings_that_it_brings_with_it(tmp_path: Path) -> None:
     two = CLUSTER.format(folder=tmp_path)
     three = two.replace("links:", "  n3: {addresses: [10.0.0.3]}\nlinks:")
-    before, after = quorum.read(three, ""), quorum.read(two, "")
-    assert [one.partition(":")[2][:8] for one in quorum.brought(before, after)] == [" 2 votes"]
-    assert quorum.brought(after, before) == quorum.brought(after, after) == []
+    before, after = configuration.read(three, ""), configuration.read(two, "")
+    assert [one.partition(":")[2][:8] for one in configuration.brought(before, after)] == [" 2 votes"]
+    assert configuration.brought(after, before) == configuration.brought(after, after) == []

@@ -9,8 +9,8 @@ from sundog.cli.parts.previews import warn
 from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import Failed, Session, TimedOut, json_option, pass_session
 from sundog.cli.parts.show import age
+from sundog.cli.parts.wait import GIVEN_UP
 from sundog.control.client import Refused
-from sundog.core.ledger.whys import kept
 
 QUIET_S = 3.0                           # nothing has moved for so long: is there anything yet to come?
 _LONGEST_S = 366 * 86400
@@ -101,7 +101,7 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
 
 def ways_on(status: Mapping[str, Any], node: str, left: Mapping[str, Tuple[str, str]]) -> str:
     """The remedy for a drain that has left groups behind."""
-    in_use = any(why.startswith(kept("")) for _, why in left.values())
+    in_use = any(why.startswith(GIVEN_UP) for _, why in left.values())
     return "; ".join(filter(None, (
         resuming(status, left), "'sundog group move GROUP --anyway' insists where somebody uses it" if in_use else "",
         f"'sundog group offline GROUP' stops it; 'sundog node resume {node}' ends the drain")))
@@ -133,7 +133,7 @@ def staying(session: Session, node: str, left: Mapping[str, Tuple[str, str]]) ->
     status = session.control.status()
     suspended = {one["what"] for one in status.get("maintenance") or () if one["done"] == "suspended"}
     # Partners stay with a group that is in use, though other hosts would take them.
-    in_use = any(why.startswith(kept("")) for _, why in left.values())
+    in_use = any(why.startswith(GIVEN_UP) for _, why in left.values())
     for name, (state, why) in left.items():
         if state == "online" and suspended & {"the cluster", f"group {name}"}:
             stays.append(f"{name} (it is suspended)")
@@ -144,5 +144,5 @@ def staying(session: Session, node: str, left: Mapping[str, Tuple[str, str]]) ->
             return []
         elsewhere = "; ".join(f"{one['node']}: {one['verdict']}" for one in others) or "it has no other node"
         elsewhere = "it waits for a group that is in use" if fits else elsewhere
-        stays.append(f"{name} ({why if why.startswith(kept('')) else elsewhere})")
+        stays.append(f"{name} ({why if why.startswith(GIVEN_UP) else elsewhere})")
     return stays

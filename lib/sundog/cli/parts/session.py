@@ -1,6 +1,5 @@
 """What every subcommand has: the way to the daemon, the form of the answer, and what the exit statuses mean."""
 from contextlib import contextmanager
-from dataclasses import dataclass, field
 from typing import Any, Callable, ClassVar, Dict, Iterator, TypeVar
 
 import click
@@ -28,13 +27,13 @@ class TimedOut(Failed):
     exit = TIMED_OUT
 
 
-@dataclass
 class Session:
     """One run of the command."""
-    path: str = CONTROL
-    json: bool = False
-    _progress: Progress = field(default_factory=Progress)
-    facts: Dict[str, Any] = field(default_factory=dict)     # what --json tells of an error besides its text
+
+    def __init__(self, path: str = CONTROL, json: bool = False) -> None:
+        self.path, self.json = path, json
+        self.facts: Dict[str, Any] = {}                     # what --json tells of an error besides its text
+        self._progress = Progress()
 
     @property
     def control(self) -> Control:

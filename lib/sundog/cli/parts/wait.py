@@ -1,6 +1,5 @@
 """When has a group done what was asked of it? Pure: from what the status said before, and says now."""
-from dataclasses import dataclass
-from typing import Any, List, Mapping, Optional, Tuple
+from typing import Any, List, Mapping, NamedTuple, Optional, Tuple
 
 #: Of a group that was to stop and has not (core.whys.kept); who holds it up comes after that.
 GIVEN_UP = "its stop was given up: "
@@ -10,8 +9,7 @@ RESTARTS = "an operator restarts it"
 Entry = Mapping[str, Any]               # a group in the status; see docs/reference/control.md
 
 
-@dataclass(frozen=True)
-class Aim:
+class Aim(NamedTuple):
     """What was asked for. `before` is the group's entry from before the request."""
     request: str                        # online | offline | move | restart
     group: str
@@ -19,8 +17,7 @@ class Aim:
     before: Entry
 
 
-@dataclass(frozen=True)
-class End:
+class End(NamedTuple):
     ok: bool
     text: str
     remedy: str = ""
