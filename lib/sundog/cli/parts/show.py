@@ -103,6 +103,8 @@ def wrapped(text: str, width: int, indent: str = "") -> List[str]:
     """At least one line; a width of 0 has room for all."""
     if not width:
         return [text]
+    if len(text) <= width and text.isascii() and text.isprintable():
+        return [text.rstrip()]
     import textwrap
     text = _widened(text)
     # A break between the halves of a character makes the next line one column longer.
