@@ -6,8 +6,9 @@ Status is asked of one whole daemon on loopback, with an SMF in memory. It leads
 that are all up: the other 31 are only heartbeats, handed to it without a network, that say of each group given to them
 that it is online. A group has three resources and a monitor; no sundog-monitord runs. The command is started as the
 package starts it, less the shell scripts. Its figure is the CPU time of its process and of all that the daemon does
-meanwhile, with a line for each group into a pipe, and in colour at a terminal. Asked on a host that does not lead, it
-also waits for one frame to the leader and back.
+meanwhile: the status, the plan by which a leader tells of standbys, and its routine, of which there is more on a busy
+machine. Into a pipe it writes a line for each group; at a terminal colours, and what fits 50 lines. On a host that does
+not lead it would also wait for one frame to the leader and back.
 """
 import asyncio
 import compileall
@@ -48,16 +49,21 @@ _GROUP = ("{nodes: any, uses: {cpu: 1}, monitors: {port: {type: tcp, port: 80, r
           "{data: {type: task, start: x}, ip: {type: task, start: x}, app: {type: task, start: x}}}")
 
 
-def cpu_ms(work):
-    """The median, of this process and its children."""
+def shares_ms(work):
+    """Medians: of this process and its children together, and of the children."""
     def used():
-        return time.process_time() + sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+        return time.process_time(), sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
     took = []
     for _ in range(_RUNS):
         began = used()
         work()
-        took.append(1000 * (used() - began))
-    return statistics.median(took)
+        own, children = (1000 * (now - then) for now, then in zip(used(), began))
+        took.append((own + children, children))
+    return [statistics.median(column) for column in zip(*took)]
+
+
+def cpu_ms(work):
+    return shares_ms(work)[0]
 
 
 def placement_ms(cluster, ledger, lost=0):
@@ -133,7 +139,7 @@ async def status_ms(folder):
         print(f"{sum(hosts)} groups are online on {len(hosts)} hosts, {min(hosts)} to {max(hosts)} on each", flush=True)
         command = [sys.executable, "-I", TOP / "lib/sundog/launch.py", "-m", "sundog.cli.main",
                    "--control", machine.smf.control, "status"]
-        return [cpu_ms(daemon.status), *[await asyncio.to_thread(cpu_ms, partial(shown, command))
+        return [cpu_ms(daemon.status), *[await asyncio.to_thread(shares_ms, partial(shown, command))
                                          for shown in (into_a_pipe, at_a_terminal)]]
     finally:
         others.cancel()
@@ -149,9 +155,10 @@ def main():
         print(f"placing after the loss of {lost}: {placement_ms(cluster, running, lost):.0f} ms", flush=True)
     with tempfile.TemporaryDirectory(prefix="large-") as folder:
         answer, piped, coloured = asyncio.run(status_ms(Path(folder)))
-    print(f"status in the coordinator: {answer:.0f} ms\nsundog status into a pipe: {piped:.0f} ms\n"
-          f"sundog status at a terminal: {coloured:.0f} ms")
-    return int(first > PLACEMENT_MS or max(piped, coloured) > STATUS_MS)
+    print(f"status in the coordinator: {answer:.0f} ms")
+    for where, (whole, command) in (("into a pipe", piped), ("at a terminal", coloured)):
+        print(f"sundog status {where}: {whole:.0f} ms, {command:.0f} of them in its own process")
+    return int(first > PLACEMENT_MS or max(piped[0], coloured[0]) > STATUS_MS)
 
 
 if __name__ == "__main__":
