@@ -90,11 +90,12 @@ def _follows(node: str, member: Member, beat: Beat, ledger: Ledger) -> bool:
 
 def follow(view: View, draft: Draft) -> None:
     """Free what boots have that are over; have those fenced that may not be."""
+    awaited = {entry.owner for entry in draft.ledger.groups.values() if entry.why.startswith(WAITS)}
     for node, member in draft.ledger.members.items():
         if is_this(view, node, member):
             continue
         if member.joined:
-            _of_living(view, draft, node, member)
+            _of_living(view, draft, node, member, node in awaited)
         else:
             _of_deposed(view, draft, node, member, draft.confirmed.get(by_boot.key(node, member.boot_id)))
 
@@ -105,9 +106,10 @@ def is_this(view: View, node: str, member: Member) -> bool:
     return node == view.me and (own is None or own.boot_id == member.boot_id)
 
 
-def _of_living(view: View, draft: Draft, node: str, member: Member) -> None:
+def _of_living(view: View, draft: Draft, node: str, member: Member, awaited: bool) -> None:
+    """`awaited`: a group waits for its fence. Only then are all groups searched."""
     refute(view, draft, node, member)
-    for group, entry in draft.ledger.held(node, member.boot_id).items():
+    for group, entry in draft.ledger.held(node, member.boot_id).items() if awaited else ():
         if entry.why.startswith(WAITS):
             draft.put(group, replace(entry, why=f"{node} came back before it was fenced"))
     if stop_failed(node, draft.ledger, view.cluster):
