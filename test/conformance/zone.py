@@ -20,10 +20,14 @@ class Zone:
 
     def rest(self) -> None:
         """Halted and installed."""
-        self.host.run(f"zoneadm -z {self.name} halt")
-        if self.state() in ("configured", "unavailable"):
+        state = self.state()
+        if state not in ("installed", "configured", "unavailable", "incomplete"):
+            self.host.run(f"zoneadm -z {self.name} halt")
+            state = self.state()
+        if state in ("configured", "unavailable"):
             self.host.do(f"zoneadm -z {self.name} attach")
-        if self.state() == "incomplete":
+            state = self.state()
+        if state == "incomplete":
             self.host.do(f"zoneadm -z {self.name} uninstall -F; zoneadm -z {self.name} install")
 
     def adm(self, command: str) -> str:
