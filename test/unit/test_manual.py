@@ -49,7 +49,7 @@ def parse(command, words):
         assert not rest, f"too many operands: {rest}"
 
 
-@pytest.mark.parametrize("page", [page for page in PAGES if page.name != "measurements.md"], ids=named)
+@pytest.mark.parametrize("page", PAGES, ids=named)
 def test_no_paragraph_has_more_than_60_words_or_120_for_developers(page):
     most = 60 if page in FOR_OPERATORS else 120
     assert [one.strip()[:70] for one in paragraphs(page) if len(re.findall(r"\S*\w\S*", one)) > most] == []
