@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Callable, List
 
 from sunlab.lab import Lab
+from sunlab.smf.client import call
 
 PLAN = """
 lab: {name}
@@ -28,6 +29,18 @@ SERVICE = """<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bun
 <exec_method type='method' name='stop' timeout_seconds='10'
  exec="/sbin/sh -c 'touch /root/stopped; kill $(cat /var/run/page.pid)'"/>
 </service></service_bundle>"""
+
+
+def service_state(lab: Lab, node: str, name: str, zone: str = "") -> str:
+    """What `svcs -Ho state` prints there, asked for without a command; "" while nobody answers."""
+    try:
+        root = f"/proc/{lab.pid(node)}/root"
+        if zone:
+            root += f"/proc/{Path(root, 'run/zones', zone).read_text().split()[1]}/root"
+        said = call("svcs", ["-Ho", "state", name], door=f"{root}/run/svc/door") or []
+    except (OSError, IndexError):
+        return ""
+    return "".join(text for kind, text in said if kind == "out").strip()
 
 
 class Hosts:
@@ -55,7 +68,7 @@ class Hosts:
         return next(row.split(":")[2] for row in rows if row.split(":")[1] == "web1")
 
     def service(self, node: str, name: str) -> str:
-        return self.lab.exec(node, ["svcs", "-z", "web1", "-Ho", "state", name], check=False).stdout.strip()
+        return service_state(self.lab, node, name, "web1")
 
     def boot_zone(self, node: str) -> None:
         """Until its services are up."""

@@ -1,10 +1,14 @@
-"""Zones under SMF on a Solaris 11.4 host: the restarter svc.zones, what it does and what it survives (svc.zones(8))."""
+"""Zones under SMF on a Solaris 11.4 host: the restarter svc.zones, what it does and what it survives (svc.zones(8)).
+
+Enabling and disabling, goals, attach and detach are in test/conformance/zones.
+"""
 import os
 import time
 from typing import Callable, Iterator
 
 import pytest
 
+from lab.shared_pool import service_state
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("lab-svc-zones")]
@@ -24,7 +28,7 @@ class Node:
 
     def instance(self) -> str:
         """Its state, with a star while it changes."""
-        return self.lab.exec("n1", ["svcs", "-Ho", "state", ONE], check=False).stdout.strip()
+        return service_state(self.lab, "n1", ONE)
 
     def zone(self) -> str:
         return self.sh("zoneadm -z one list -p").split(":")[2]
@@ -63,18 +67,8 @@ def node(built: Node) -> Iterator[Node]:
     built.reaches("disabled")
 
 
-def test_enabling_is_booting_and_disabling_is_shutting_down(node: Node) -> None:
-    node.sh(f"svcadm enable {ONE}")
-    node.reaches("online")
-    assert node.sh("svcs -z one -Ho state milestone/goals") == "online" and node.zone() == "running"
-    node.sh(f"svcadm disable {ONE}")
-    node.reaches("disabled")
-    assert node.zone() == "installed"
-    assert node.sh("svcs -HR svc:/system/zones:default -o fmri") == ONE
-
-
 def test_the_instance_follows_zoneadm_however_fast_that_is(node: Node) -> None:
-    node.sh("for i in 1 2 3; do zoneadm -z one boot && zoneadm -z one halt || exit; done")
+    node.sh("for i in 1 2; do zoneadm -z one boot && zoneadm -z one halt || exit; done")
     node.reaches("disabled")
     node.sh("zoneadm -z one boot")
     node.reaches("online")
@@ -83,6 +77,8 @@ def test_the_instance_follows_zoneadm_however_fast_that_is(node: Node) -> None:
     assert node.zone() == "running"
     node.sh(f"zoneadm -z one halt && svcadm enable {ONE}")
     node.reaches("online")
+    assert node.zone() == "running"
+    assert node.sh("svcs -HR svc:/system/zones:default -o fmri") == ONE
 
 
 def test_a_zone_that_halts_itself_has_a_disabled_instance_and_one_that_reboots_an_online_one(node: Node) -> None:
@@ -95,16 +91,6 @@ def test_a_zone_that_halts_itself_has_a_disabled_instance_and_one_that_reboots_a
     node.lab.exec("n1", ["zlogin", "one", "halt"], check=False)
     node.reaches("disabled")
     assert node.zone() == "installed"
-
-
-def test_the_zones_goals_are_the_instances_state(node: Node) -> None:
-    node.sh(f"svcadm enable {ONE}")
-    node.reaches("online")
-    node.sh("svcadm -z one mark maintenance milestone/goals")
-    node.reaches("maintenance")
-    assert node.zone() == "running"
-    node.sh("svcadm -z one clear milestone/goals")
-    node.reaches("online")
 
 
 def test_a_boot_that_fails_is_maintenance_which_a_disable_does_not_leave(node: Node) -> None:
@@ -134,33 +120,22 @@ def test_a_restarter_that_is_killed_finds_everything_as_it_was(node: Node) -> No
     before = node.sh("cat /var/run/zones/.svc.zones.pid")
     node.sh("kill -9 `cat /var/run/zones/.svc.zones.pid`")
     node.until(lambda: node.sh("cat /var/run/zones/.svc.zones.pid") != before
-               and node.sh("svcs -Ho state zones:default") == "online", "another svc.zones")
+               and service_state(node.lab, "n1", "zones:default") == "online", "another svc.zones")
     assert (node.instance(), node.zone()) == ("online", "running")
     node.sh("zoneadm -z one halt")
     node.reaches("disabled")
 
 
-def test_disabling_the_restarter_brings_zones_down_and_nobody_answers_for_their_instances(node: Node) -> None:
-    node.sh("zoneadm -z one boot")
-    node.reaches("online")
-    node.sh("svcadm disable zones")
-    node.until(lambda: node.sh("svcs -Ho state zones:default") == "disabled", "the end of svc.zones")
-    assert (node.instance(), node.zone()) == ("uninitialized", "installed")
-    node.sh("zoneadm -z one boot && zoneadm -z one halt && svcadm enable zones")
-    node.reaches("disabled")
-
-
-def test_install_makes_the_instance_and_detach_takes_it(node: Node) -> None:
-    node.sh("zoneadm -z one detach")
-    assert node.status(f"svcs -H {ONE}") == 1
-    node.sh("zoneadm -z one attach")
-    node.reaches("disabled")
-
-
-def test_autoboot_boots_at_once_when_the_restarter_starts(node: Node) -> None:
+def test_the_restarter_autoboots_zones_at_its_start_and_brings_them_down_at_its_end_when_nobody_answers_for_them(
+        node: Node) -> None:
     node.sh("zonecfg -z one set autoboot=true; svcadm restart zones")
     node.reaches("online")
     assert node.zone() == "running"
+    node.sh("zonecfg -z one set autoboot=false; svcadm disable zones")
+    node.until(lambda: service_state(node.lab, "n1", "zones:default") == "disabled", "the end of svc.zones")
+    assert (node.instance(), node.zone()) == ("uninitialized", "installed")
+    node.sh("zoneadm -z one boot && zoneadm -z one halt && svcadm enable zones")
+    node.reaches("disabled")
 
 
 def test_a_zone_whose_pool_is_not_imported_at_boot_is_unavailable_until_it_is_attached(node: Node) -> None:

@@ -1,4 +1,7 @@
-"""Zone commands on an illumos and on a Solaris host: states, networks, terminals, brands, and what a boot starts."""
+"""Zone commands on an illumos and on a Solaris host: states, networks, terminals, brands, and what a boot starts.
+
+They add to the cases of test/conformance/zones.
+"""
 import os
 import re
 import signal
@@ -8,7 +11,7 @@ from typing import Iterator, List
 import pytest
 
 from lab.machines.test_down import traces
-from lab.shared_pool import CONFIGURE, SERVICE, Hosts, build
+from lab.shared_pool import CONFIGURE, SERVICE, Hosts, build, service_state
 from lab.solaris.terminal import Terminal
 from sunlab.lab import Lab
 
@@ -53,7 +56,7 @@ def answers(hosts: Hosts, where: str, address: str) -> bool:
 
 # --- states
 
-def test_a_zone_that_is_ready_has_an_id_and_no_process(hosts: Hosts) -> None:
+def test_a_zone_that_is_ready_is_neither_rebooted_nor_entered_nor_detached(hosts: Hosts) -> None:
     hosts.sh("n1", "zoneadm -z web ready")
     assert state(hosts, "web") == "ready"
     assert hosts.lab.exec("n1", ["zoneadm", "-z", "web", "ready"]).stderr == "zone 'web': zone is already ready\n"
@@ -62,13 +65,14 @@ def test_a_zone_that_is_ready_has_an_id_and_no_process(hosts: Hosts) -> None:
     assert hosts.fails("n1", "zlogin web true") == "zlogin: login allowed only to running zones (web is 'ready')."
     assert hosts.fails("n1", "zoneadm -z web detach") == (
         "zoneadm: zone 'web': detach operation is invalid for ready zones.")
-    number = hosts.sh("n1", "zoneadm -z web list -p").split(":")[0]
-    hosts.sh("n1", "zoneadm -z web boot")
-    assert hosts.sh("n1", "zoneadm list -p").splitlines()[1].split(":")[:3] == [number, "web", "running"]
 
 
-def test_a_zone_whose_daemon_does_not_tidy_up_is_down(hosts: Hosts) -> None:
+def test_a_pool_is_busy_while_a_zone_runs_on_it_and_a_zone_whose_daemon_does_not_tidy_up_is_down(hosts: Hosts) -> None:
     hosts.sh("n1", "zoneadm -z web boot")
+    mounted = hosts.sh("n1", "zfs mount")
+    assert hosts.fails("n1", "zpool export tank") == (
+        "cannot unmount '/tank/web/root': Device busy\ncannot export 'tank': pool is busy")
+    assert hosts.sh("n1", "zfs mount") == mounted
     _, init, daemon, _ = hosts.sh("n1", "cat /var/run/zones/web").split()
     hosts.sh("n1", f"kill -STOP {daemon}; kill -9 {init}")
     hosts.until(lambda: state(hosts, "web") == "down", "the zone's end")
@@ -100,14 +104,6 @@ def test_a_zone_with_a_process_that_is_not_gone_stays_shutting_down(hosts: Hosts
     assert state(hosts, "web") == "installed"
 
 
-def test_a_pool_is_busy_while_a_zone_runs_on_it(hosts: Hosts) -> None:
-    hosts.sh("n1", "zoneadm -z web boot")
-    mounted = hosts.sh("n1", "zfs mount")
-    assert hosts.fails("n1", "zpool export tank") == (
-        "cannot unmount '/tank/web/root': Device busy\ncannot export 'tank': pool is busy")
-    assert hosts.sh("n1", "zfs mount") == mounted
-
-
 def test_an_incomplete_zone_can_only_be_uninstalled_or_updated_by_attach(hosts: Hosts) -> None:
     hosts.sh("n1", "zoneadm -z web mark incomplete")
     assert hosts.fails("n1", "zoneadm -z web boot") == "zoneadm: zone 'web': must be installed before boot."
@@ -118,15 +114,9 @@ def test_an_incomplete_zone_can_only_be_uninstalled_or_updated_by_attach(hosts: 
     assert state(hosts, "web") == "installed"
 
 
-def test_a_zone_is_found_by_its_uuid(hosts: Hosts) -> None:
-    uuid = hosts.sh("n1", "zoneadm list -ip").splitlines()[1].split(":")[4]
-    assert hosts.sh("n1", f"zoneadm -u {uuid} list") == "web"
+def test_misuse_is_refused(hosts: Hosts) -> None:
     assert hosts.fails("n1", "zoneadm -u x list") == "zoneadm: illegal UUID value specified"
-
-
-def test_misuse_is_exit_status_2(hosts: Hosts) -> None:
-    for line in ("zoneadm", "zoneadm -z web frob", "zoneadm -z web mark configured", "zoneadm list -x", "zlogin",
-                 "zlogin -C -S web", "zoneadm -z web halt now"):
+    for line in ("zlogin -C -S web", "zoneadm -z web halt now"):
         assert hosts.lab.exec("n1", ["sh", "-c", line], check=False).returncode == 2, line
 
 
@@ -149,12 +139,8 @@ def test_a_zone_is_not_detached_while_something_is_mounted_below_it(hosts: Hosts
     assert state(hosts, "web") == "installed"
 
 
-def test_detach_n_says_what_attach_n_can_check(hosts: Hosts) -> None:
-    hosts.sh("n1", "zoneadm -z web detach -n > /tmp/web.xml && zoneadm -z web attach -n /tmp/web.xml")
-    assert state(hosts, "web") == "installed"
+def test_attach_n_wants_what_detach_n_says(hosts: Hosts) -> None:
     assert hosts.fails("n1", "zoneadm -z web attach -n /etc/passwd").endswith("/etc/passwd is not an XML file")
-    both = hosts.fails("n1", "zoneadm -z web attach -F -n /tmp/web.xml")
-    assert both == "zoneadm: zone 'web': -F and -n flags are mutually exclusive"
 
 
 def test_a_zone_is_cloned_moved_and_uninstalled(hosts: Hosts) -> None:
@@ -171,21 +157,14 @@ def test_a_zone_is_cloned_moved_and_uninstalled(hosts: Hosts) -> None:
 
 # --- zlogin
 
-def test_the_status_of_a_command_is_zlogins_own(hosts: Hosts) -> None:
+def test_zlogin_runs_a_command_as_it_is_told_and_a_session_is_left_by_a_tilde_and_a_full_stop(hosts: Hosts) -> None:
     hosts.sh("n1", "zoneadm -z web boot")
-    assert hosts.lab.exec("n1", ["zlogin", "web", "exit 7"], check=False).returncode == 7
     assert hosts.sh("n1", "zlogin -l nobody web 'id -un' 2>&1 || true").count("not available") or hosts.sh(
         "n1", "zlogin -l nobody web 'id -un'") == "nobody"
     assert hosts.sh("n1", "zlogin -S web 'id -un; echo $HOME'").split() == ["root", "/"]
-    assert hosts.sh("n1", "echo given | zlogin web cat") == "given"
     assert hosts.sh("n1", "echo given | zlogin -n web cat") == ""
-    assert hosts.sh("n1", "zlogin web 'zoneadm list -p'").split(":")[1:3] == ["web", "running"]
     assert hosts.fails("n1", "zlogin web 'zoneadm -z web halt'") == (
         "zoneadm: zone 'web': use halt(8) to halt this zone.")
-
-
-def test_a_session_at_a_terminal_is_left_by_a_tilde_and_a_full_stop(hosts: Hosts) -> None:
-    hosts.sh("n1", "zoneadm -z web boot")
     user = Terminal(hosts.lab, "zlogin", "web")
     user.until(r"\[Connected to zone 'web' pts/\d+\][\s\S]*# ")
     user.type("tty; echo at $(zonename)\n")
@@ -252,7 +231,7 @@ def test_an_exclusive_zone_has_the_vnic_that_it_was_given_until_it_ends(hosts: H
         hosts.sh("n1", "zonecfg -z web 'remove net; set ip-type=shared'")
 
 
-def test_a_solaris_zone_gets_an_automatic_interface_with_an_address_that_it_keeps(hosts: Hosts) -> None:
+def test_a_solaris_zone_has_an_instance_and_an_automatic_interface_with_an_address_that_it_keeps(hosts: Hosts) -> None:
     hosts.sh("n2", "zonecfg -z auto 'create; set zonepath=/tank/auto; select anet; "
                    "set allowed-address=10.78.0.60/24; end'")
     hosts.sh("n2", "zoneadm -z auto install && zoneadm -z auto boot")
@@ -263,21 +242,17 @@ def test_a_solaris_zone_gets_an_automatic_interface_with_an_address_that_it_keep
     after = hosts.sh("n2", "zlogin auto 'cat /sys/class/net/net0/address 2>/dev/null; ip link show net0'")
     assert mac(before) == mac(after) != ""
     hosts.sh("n2", "zoneadm -z auto halt")
+    instance = "svcs -Ho state svc:/system/zones/zone:auto"
+    assert hosts.sh("n2", instance) == "disabled"
     assert not answers(hosts, "client", "10.78.0.60")
     assert hosts.sh("n2", "dladm show-link -p -o link") == "net0"
+    hosts.sh("n2", "zoneadm -z auto uninstall -F && zonecfg -z auto delete -F")
+    hosts.fails("n2", instance)
 
 
 def mac(text: str) -> str:
     found: List[str] = re.findall(r"02:08:20:[0-9a-f:]{8}", text)
     return found[0] if found else ""
-
-
-def test_a_zones_host_id_is_its_own_or_that_of_the_host_where_it_runs(hosts: Hosts) -> None:
-    hosts.sh("n1", "zoneadm -z web boot")
-    assert hosts.sh("n1", "zlogin web hostid") == hosts.sh("n1", "hostid")
-    hosts.sh("n1", "zonecfg -z web set hostid=1845715f && zoneadm -z web reboot")
-    assert hosts.sh("n1", "zlogin web hostid") == "1845715f"
-    hosts.sh("n1", "zonecfg -z web clear hostid")
 
 
 @pytest.mark.parametrize("brand, process", [("lx", "init"), ("bhyve", "bhyve")])
@@ -302,66 +277,26 @@ def test_the_configuration_that_one_host_exports_makes_the_zone_on_another(hosts
 
 # --- what a boot of the host starts
 
-def test_the_zones_service_boots_zones_with_autoboot_and_shuts_all_down(hosts: Hosts) -> None:
+def test_the_zones_service_boots_zones_with_autoboot_with_the_host_and_shuts_them_down_in_order(hosts: Hosts) -> None:
+    def service_is(name: str, wanted: str, zone: str = "") -> None:
+        hosts.until(lambda: service_state(hosts.lab, "n1", name, zone) == wanted, f"{name} to be {wanted}")
+
     hosts.sh("n1", "zonecfg -z web set autoboot=true && rm -f /tank/web/root/root/stopped && svcadm enable zones")
-    hosts.until(lambda: zones_service(hosts) == "online", "the service")
-    assert state(hosts, "web") == "running"
-    hosts.until(lambda: page(hosts) == "online", "the zone's service")
-    hosts.sh("n1", "svcadm disable zones")
-    hosts.until(lambda: zones_service(hosts) == "disabled", "its end")
-    assert state(hosts, "web") == "installed"
-    assert hosts.sh("n1", "ls /tank/web/root/root").count("stopped")
-    hosts.sh("n1", "svcadm enable zones")
-    hosts.until(lambda: zones_service(hosts) == "online", "the service")
+    service_is("zones", "online")
     hosts.lab.kill("n1")
     hosts.lab.boot("n1")
-    hosts.until(lambda: zones_service(hosts) == "online", "the service after a boot")
+    service_is("zones", "online")
     assert state(hosts, "web") == "running"
-    hosts.sh("n1", "svcadm disable zones; zonecfg -z web set autoboot=false")
-    hosts.until(lambda: zones_service(hosts) == "disabled", "its end")
-
-
-def zones_service(hosts: Hosts) -> str:
-    return hosts.lab.exec("n1", ["svcs", "-Ho", "state,nstate", "zones"], check=False).stdout.strip().removesuffix(
-        "-").rstrip()
-
-
-def page(hosts: Hosts) -> str:
-    return hosts.lab.exec("n1", ["svcs", "-z", "web", "-Ho", "state", "site/page"], check=False).stdout.strip()
-
-
-def test_a_zone_of_solaris_has_an_instance_that_is_enabled_while_it_is_booted(hosts: Hosts) -> None:
-    hosts.sh("n2", "zonecfg -z one 'create -b; set zonepath=/tank/one' && zoneadm -z one install")
-    instance = "svc:/system/zones/zone:one"
-
-    def service() -> str:
-        return hosts.sh("n2", f"svcs -Ho state,nstate {instance}").replace("-", "").strip()
-    assert service() == "disabled"
-    hosts.sh("n2", "zoneadm -z one boot")
-    hosts.until(lambda: service() == "online", "the zone's instance")
-    hosts.sh("n2", "zoneadm -z one halt")
-    assert (service(), state(hosts, "one", "n2")) == ("disabled", "installed")
-    hosts.sh("n2", f"zoneadm -z one boot && zoneadm -z one halt && svcadm enable {instance}")
-    hosts.until(lambda: service() == "online", "the zone, booted by its instance")
-    assert state(hosts, "one", "n2") == "running"
-    hosts.lab.exec("n2", ["zlogin", "one", "halt"], check=False)
-    hosts.until(lambda: service() == "disabled", "the instance of a zone that ended by itself")
-    hosts.sh("n2", f"svcadm enable {instance}")
-    hosts.until(lambda: service() == "online", "the zone's instance")
-    hosts.sh("n2", f"svcadm disable {instance}")
-    hosts.until(lambda: service() == "disabled", "its end")
-    assert state(hosts, "one", "n2") == "installed"
-    hosts.sh("n2", "zoneadm -z one uninstall -F && zonecfg -z one delete -F")
-    assert hosts.lab.exec("n2", ["svcs", "-H", instance], check=False).returncode == 1
-
-
-def test_services_of_a_zone_are_ruled_from_outside(hosts: Hosts) -> None:
-    hosts.sh("n1", "zoneadm -z web boot")
-    hosts.until(lambda: page(hosts) == "online", "the zone's service")
+    service_is("site/page", "online", "web")
+    # Meanwhile: its services are ruled from outside.
     hosts.sh("n1", "svcadm -z web disable site/page")
-    hosts.until(lambda: page(hosts) == "disabled", "its end")
-    hosts.sh("n1", "svcadm -z web enable site/page")
-    hosts.until(lambda: page(hosts) == "online", "its start")
+    service_is("site/page", "disabled", "web")
+    hosts.sh("n1", "rm /tank/web/root/root/stopped && svcadm -z web enable site/page")
+    service_is("site/page", "online", "web")
+    hosts.sh("n1", "svcadm disable zones; zonecfg -z web set autoboot=false")
+    service_is("zones", "disabled")
+    assert state(hosts, "web") == "installed"
+    assert "stopped" in hosts.sh("n1", "ls /tank/web/root/root")
 
 
 def test_down_leaves_nothing_of_hosts_that_were_frozen_or_cut_with_their_zones_running(

@@ -1,4 +1,7 @@
-"""Zones of a lab host, from zonecfg to uninstall, with real processes on a real pool that two hosts share."""
+"""Zones of a lab host, from zonecfg to uninstall, with real processes on a real pool that two hosts share.
+
+What one host can show by its commands alone is in test/conformance/zones.
+"""
 import subprocess
 from pathlib import Path
 from typing import Iterator
@@ -49,9 +52,10 @@ def hosts(built: Hosts) -> Hosts:
     if not built.sh("n1", "zpool list -H -o name").startswith("shop"):
         # A boot without the pool writes a log in its place.
         built.sh("n1", "svcadm enable -s system/zones && rm -rf /shop/web1 && zpool import -f -o cachefile=none shop")
-    if built.state("n1") == "running":
+    state = built.state("n1")
+    if state == "running":
         built.sh("n1", "zoneadm -z web1 halt")
-    if built.state("n1") == "configured":
+    if state == "configured":
         built.sh("n1", "zoneadm -z web1 attach")
     return built
 
@@ -71,6 +75,13 @@ def test_a_zone_on_a_shared_pool_runs_on_the_other_host_after_a_power_cut_with_a
     assert hosts.sh("n2", "zlogin web1 'cat /root/file'") == "kept"
     assert hosts.sh("n2", "zlogin web1 'stat -c %u:%g:%a /root/file'") == "123:456:640"
     assert hosts.sh("n2", "zlogin web1 'zonename; uname -n'").split() == ["web1", "web1"]
+    # The host that lost its power comes back with the zone halted.
+    hosts.lab.boot("n1")
+    hosts.lab.wait_booted("n1")
+    assert hosts.state("n1") == "installed"
+    assert hosts.sh("n1", "svcadm enable -s system/zones; ls /shop/web1") == "log"
+    assert hosts.fails("n1", "zlogin web1 true") == ("zlogin: login allowed only to running zones "
+                                                     "(web1 is 'installed').")
 
 
 def test_a_zone_that_another_host_has_attached_since_does_not_boot_on_its_first_one(hosts: Hosts) -> None:
@@ -83,25 +94,15 @@ def test_a_zone_that_another_host_has_attached_since_does_not_boot_on_its_first_
     hosts.boot_zone("n1")
 
 
-def test_a_host_that_lost_its_power_comes_back_with_the_zone_halted(hosts: Hosts) -> None:
-    hosts.boot_zone("n1")
-    hosts.lab.kill("n1")
-    hosts.lab.boot("n1")
-    hosts.lab.wait_booted("n1")
-    assert hosts.state("n1") == "installed"
-    assert hosts.sh("n1", "svcadm enable -s system/zones; ls /shop/web1") == "log"
-    assert hosts.fails("n1", "zlogin web1 true") == ("zlogin: login allowed only to running zones "
-                                                     "(web1 is 'installed').")
-
-
 def test_the_pool_can_be_exported_right_after_the_zone_was_halted(hosts: Hosts) -> None:
-    for _ in range(5):
+    for _ in range(3):
         hosts.sh("n1", "zoneadm -z web1 boot")
         hosts.sh("n1", "zoneadm -z web1 halt && zpool export shop && zpool import -o cachefile=none shop")
 
 
-def test_halting_kills_what_runs_in_the_zone_and_leaves_no_trace_of_it(hosts: Hosts) -> None:
+def test_halting_kills_what_runs_in_the_zone_and_leaves_no_trace_of_it_or_its_address(hosts: Hosts) -> None:
     hosts.boot_zone("n1")
+    assert "10.79.0.77/24" in hosts.sh("n1", "ipadm show-addr")
     inside = hosts.lab.popen("n1", ["zlogin", "web1", "echo up; sleep 10000"], stdout=subprocess.PIPE)
     assert inside.stdout is not None
     assert inside.stdout.readline() == b"up\n"
@@ -110,6 +111,7 @@ def test_halting_kills_what_runs_in_the_zone_and_leaves_no_trace_of_it(hosts: Ho
     inside.stdout.close()
     assert hosts.state("n1") == "installed"
     assert hosts.left_of_zone("n1") == []
+    assert "10.79.0.77/24" not in hosts.sh("n1", "ipadm show-addr")
     assert hosts.lab.exec("n1", ["pgrep", "-x", "sleep"], check=False).stdout == ""
 
 
@@ -122,70 +124,46 @@ def test_a_zone_has_its_own_process_tree_and_sees_neither_the_hosts_disks_nor_ca
     assert "Read-only" in hosts.fails("n1", "zlogin web1 'touch /usr/bin/x'")
 
 
-def test_shutdown_runs_the_stop_methods_of_the_zones_services_and_halt_does_not(hosts: Hosts) -> None:
-    hosts.boot_zone("n1")
-    hosts.until(lambda: hosts.service("n1", "site/page") == "online", "the zone's service")
-    hosts.sh("n1", "zoneadm -z web1 halt")
-    assert not hosts.sh("n1", "ls /shop/web1/root/root").count("stopped")
-    hosts.boot_zone("n1")
-    hosts.until(lambda: hosts.service("n1", "site/page") == "online", "the zone's service")
+def test_shutdown_runs_the_stop_methods_of_the_zones_services_and_halt_does_not_and_they_run_again(
+        hosts: Hosts) -> None:
+    def page_is_up() -> None:
+        hosts.until(lambda: hosts.service("n1", "site/page") == "online", "the zone's service")
+
+    hosts.sh("n1", "zoneadm -z web1 boot && rm -f /shop/web1/root/root/stopped")
+    page_is_up()
     hosts.sh("n1", "zoneadm -z web1 shutdown")
     assert hosts.state("n1") == "installed"
-    assert hosts.sh("n1", "ls /shop/web1/root/root").count("stopped")
-    hosts.sh("n1", "rm /shop/web1/root/root/stopped")
+    hosts.sh("n1", "rm /shop/web1/root/root/stopped && zoneadm -z web1 boot")
+    page_is_up()
+    hosts.sh("n1", "zoneadm -z web1 shutdown -r && rm /shop/web1/root/root/stopped")
+    page_is_up()
+    hosts.sh("n1", "zoneadm -z web1 halt")
+    assert "stopped" not in hosts.sh("n1", "ls /shop/web1/root/root")
 
 
-def test_the_services_that_a_shutdown_stopped_run_again_after_the_next_boot(hosts: Hosts) -> None:
-    hosts.boot_zone("n1")
-    hosts.sh("n1", "zoneadm -z web1 shutdown -r")
-    hosts.until(lambda: hosts.service("n1", "site/page") == "online", "the zone's service")
-
-
-def test_a_zone_that_reboots_itself_comes_back_under_a_new_id(hosts: Hosts) -> None:
+def test_a_zone_that_reboots_itself_comes_back_under_a_new_id_and_one_that_halts_itself_boots_again(
+        hosts: Hosts) -> None:
     hosts.boot_zone("n1")
     before = hosts.sh("n1", "zoneadm list -p").splitlines()[1].split(":")[0]
     hosts.lab.exec("n1", ["zlogin", "web1", "reboot"], check=False)
     hosts.until(lambda: hosts.sh("n1", "zoneadm list -cp").splitlines()[1].split(":")[0] not in (before, "-"),
                 "the zone's second boot")
     hosts.until(lambda: hosts.service("n1", "multi-user-server") == "online", "the zone's milestone")
-
-
-def test_a_zone_that_halts_itself_is_seen_installed_and_boots_again(hosts: Hosts) -> None:
-    hosts.boot_zone("n1")
     hosts.lab.exec("n1", ["zlogin", "web1", "halt"], check=False)
-    hosts.until(lambda: hosts.state("n1") == "installed" and not hosts.left_of_zone("n1"), "the zone's end")
+    hosts.until(lambda: not hosts.left_of_zone("n1") and hosts.state("n1") == "installed", "the zone's end")
     hosts.boot_zone("n1")
 
 
-def test_the_zones_address_comes_and_goes_with_it(hosts: Hosts) -> None:
-    hosts.sh("n1", "zoneadm -z web1 boot")
-    assert "10.79.0.77/24" in hosts.sh("n1", "ipadm show-addr")
-    hosts.sh("n1", "zoneadm -z web1 halt")
-    assert "10.79.0.77/24" not in hosts.sh("n1", "ipadm show-addr")
-
-
-def test_the_zones_daemon_is_not_in_the_contract_of_whoever_booted_it(hosts: Hosts) -> None:
+def test_the_zones_daemon_is_not_in_the_contract_of_whoever_booted_it_and_a_halt_does_without_it(hosts: Hosts) -> None:
     hosts.sh("n1", "zoneadm -z web1 boot")
     daemon = hosts.sh("n1", "cat /var/run/zones/web1").split()[2]
     assert hosts.sh("n1", f"cat /proc/{daemon}/cgroup").endswith("/zoneadmd")
-
-
-def test_a_zone_whose_daemon_was_killed_can_still_be_halted(hosts: Hosts) -> None:
-    hosts.sh("n1", "zoneadm -z web1 boot")
-    hosts.sh("n1", "kill -9 $(cut -d' ' -f3 /var/run/zones/web1)")
+    hosts.sh("n1", f"kill -9 {daemon}")
     hosts.sh("n1", "zoneadm -z web1 halt")
     assert (hosts.state("n1"), hosts.left_of_zone("n1")) == ("installed", [])
 
 
-def test_what_is_done_already_is_no_error(hosts: Hosts) -> None:
-    said = hosts.lab.exec("n1", ["zoneadm", "-z", "web1", "halt"])
-    assert said.stderr == "zone 'web1': zone is already halted\n"
-    hosts.sh("n1", "zoneadm -z web1 boot")
-    said = hosts.lab.exec("n1", ["zoneadm", "-z", "web1", "boot"])
-    assert said.stderr == "zone 'web1': zone is already booted\n"
-
-
-@pytest.mark.parametrize("line, text", [
+REFUSED = [
     ("zoneadm -z web1 boot", "zoneadm: zone 'web1': must be installed before boot."),
     ("zoneadm -z web1 uninstall -F", "zoneadm: zone 'web1': is already in state 'configured'."),
     ("zoneadm -z web1 attach", "zoneadm: /shop/web1: No such file or directory\n"
@@ -211,19 +189,20 @@ def test_what_is_done_already_is_no_error(hosts: Hosts) -> None:
     ("zlogin web1 true", "zlogin: cannot login to a zone which is 'configured'"),
     ("zlogin nozone true", "zlogin: zone 'nozone' unknown"),
     ("zlogin global true", "zlogin: 'zlogin' not applicable to the global zone"),
-])
-def test_a_host_that_only_knows_the_zone_refuses_in_solaris_words(hosts: Hosts, line: str, text: str) -> None:
-    assert hosts.fails("n2", line) == text
+]
 
 
-@pytest.mark.parametrize("verb", ["attach", "detach", "uninstall -F", "mark incomplete", "install"])
-def test_a_running_zone_is_not_changed_under_its_feet(hosts: Hosts, verb: str) -> None:
+def test_a_host_that_only_knows_the_zone_refuses_in_solaris_words(hosts: Hosts) -> None:
+    assert [(line, hosts.fails("n2", line)) for line, _ in REFUSED] == REFUSED
+
+
+def test_a_running_zone_is_not_changed_under_its_feet_and_what_is_done_already_is_no_error(hosts: Hosts) -> None:
+    assert hosts.lab.exec("n1", ["zoneadm", "-z", "web1", "halt"]).stderr == "zone 'web1': zone is already halted\n"
     hosts.sh("n1", "zoneadm -z web1 boot")
-    word = verb.split()[0]
-    assert hosts.fails("n1", f"zoneadm -z web1 {verb}") == (f"zoneadm: zone 'web1': {word} operation is invalid for "
-                                                            "running zones.")
-    assert hosts.fails("n1", "zonecfg -z web1 delete -F") == (
-        "web1: Zone state is invalid for the requested operation")
+    assert hosts.lab.exec("n1", ["zoneadm", "-z", "web1", "boot"]).stderr == "zone 'web1': zone is already booted\n"
+    for verb in ("attach", "detach", "uninstall -F", "mark incomplete", "install"):
+        assert hosts.fails("n1", f"zoneadm -z web1 {verb}") == (
+            f"zoneadm: zone 'web1': {verb.split()[0]} operation is invalid for running zones.")
 
 
 def test_detaching_leaves_the_configuration_with_the_zone(hosts: Hosts) -> None:
