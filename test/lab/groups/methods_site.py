@@ -38,6 +38,11 @@ class Site:
             assert time.monotonic() < until
             time.sleep(0.05)
 
+    def leave(self, node: str, zone: str) -> None:
+        """Stop the zone, and its pool."""
+        for words in (f"zone stop group=g resource=z {zone}", "zpool stop group=g resource=d pool=tank"):
+            assert self.method(node, words) == 0, self.sh(node, "tail -1 /var/tmp/asked")
+
     def crash(self, node: str) -> None:
         self.lab.kill(node)
         self.lab.boot(node)
@@ -45,7 +50,16 @@ class Site:
 
     def wait_back(self, node: str) -> None:
         self.lab.wait_booted(node, 60)
-        self.until(lambda: self.lab.exec(node, ["test", "-S", "/var/run/sundog/control"], check=False).returncode == 0)
+        self.until(lambda: self.gives_permits(node))
+
+    def gives_permits(self, node: str) -> bool:
+        return Path(f"/proc/{self.lab.pid(node)}/root/run/sundog/control").is_socket()
+
+    def install(self, node: str, zone: str) -> None:
+        """Unless an earlier test has. The pool is let go of."""
+        self.sh(node, f"zpool import -f -o cachefile=none tank && {{ test -d /tank/{zone} || {{ zonecfg -z {zone} -f "
+                      f"/etc/sundog/files/{zone}.cfg && zoneadm -z {zone} install && zoneadm -z {zone} detach; }}; }} "
+                      "&& zpool export tank")
 
     def take(self, node: str, zone: str) -> None:
         """Start the pool by force, and the zone on it."""
@@ -61,4 +75,4 @@ svccfg -s {COORDINATOR.rpartition(':')[0]} setprop start/exec = astring: '"{PERM
 svccfg -s {COORDINATOR.rpartition(':')[0]} delpg failfast
 svcadm refresh {COORDINATOR}
 svcadm enable {COORDINATOR}""")
-        self.until(lambda: self.lab.exec(node, ["test", "-S", "/var/run/sundog/control"], check=False).returncode == 0)
+        self.until(lambda: self.gives_permits(node))

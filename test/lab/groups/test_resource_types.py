@@ -155,7 +155,7 @@ def test_a_pool_moves_and_is_forced_only_by_a_permit(site: Site) -> None:
     finally:
         site.sh("n2", "rm /var/run/sundog/force")
         site.lab.boot("n1")
-        site.lab.wait_booted("n1", 60)
+        site.wait_back("n1")
     assert site.method("n1", "zpool probe pool=tank") == 1
     assert site.method("n2", "zpool stop group=g resource=r pool=tank") == 0
 
@@ -175,7 +175,7 @@ def test_an_older_pool_of_the_same_name_is_never_taken_for_the_groups(site: Site
         assert site.sh("n2", "zpool list -H -o guid tank") == ours
         assert f"/var/sundog/pools/{ours}/c0t1d0s0" in site.sh("n2", "zpool status tank")
         assert site.method("n2", "zpool stop group=g resource=r pool=tank") == 0
-        assert f"its GUID is {other}" in site.sh("n2", look % 123) or f"its GUID is {ours}" in site.sh("n2", look % 123)
+        assert re.search(f"its GUID is ({other}|{ours})", site.sh("n2", look % 123))
         site.sh("n2", f"""echo '{{"pool tank": "123"}}' > {known}""")
         assert site.method("n2", words) == 96
         assert "sundog group accept" in site.sh("n2", "tail -1 /var/tmp/asked")
@@ -184,9 +184,12 @@ def test_an_older_pool_of_the_same_name_is_never_taken_for_the_groups(site: Site
         site.sh("n1", f"zpool import {other} && zpool destroy tank")
 
 
-def test_a_busy_pool_is_not_exported_and_says_so(site: Site) -> None:
+def test_a_start_mounts_what_is_not_mounted_and_a_busy_pool_is_not_exported_and_says_so(site: Site) -> None:
     words = "group=g resource=r pool=tank"
     assert site.method("n2", f"zpool start {words}") == 0
+    site.sh("n2", "zfs create tank/a; zfs unmount tank/a")
+    assert site.method("n2", f"zpool start {words}") == 0
+    assert site.sh("n2", "zfs get -H -o value mounted tank/a") == "yes"
     pid = site.sh("n2", "cd /tank; sleep 1000 > /dev/null 2>&1 & echo $!")
     assert site.method("n2", f"zpool stop {words}") == 1
     assert "a file system of it is in use" in site.sh("n2", "tail -1 /var/tmp/asked")
@@ -195,30 +198,14 @@ def test_a_busy_pool_is_not_exported_and_says_so(site: Site) -> None:
     assert site.method("n2", f"zpool stop {words}") == 0
 
 
-def test_a_start_mounts_what_is_not_mounted(site: Site) -> None:
-    words = "group=g resource=r pool=tank"
-    assert site.method("n2", f"zpool start {words}") == 0
-    site.sh("n2", "zfs create tank/a || zfs list tank/a; zfs unmount tank/a")
-    assert site.method("n2", f"zpool start {words}") == 0
-    assert site.sh("n2", "zfs get -H -o value mounted tank/a") == "yes"
-    assert site.method("n2", f"zpool stop {words}") == 0
-
-
-def test_a_zone_is_configured_attached_booted_and_moves(site: Site) -> None:
+def test_a_zone_is_configured_attached_booted_and_moves_and_its_server_is_reached_through_its_own_address_only(
+        site: Site) -> None:
     pool, words = "group=g resource=d pool=tank", "zone=web1 config=/etc/sundog/files/web1.cfg"
     assert site.method("n2", f"zpool start {pool}") == 0
     assert site.method("n2", f"zone start group=g resource=z {words}") == 1       # never installed
     site.sh("n2", "zoneadm -z web1 install && zoneadm -z web1 detach")
     both_ways(site, "n2", "zone", words)
     assert site.method("n2", f"zpool stop {pool}") == 0
-    site.until(lambda: site.lab.exec("n1", ["test", "-S", "/var/run/sundog/control"], check=False).returncode == 0)
-    assert site.method("n1", f"zpool start {pool}") == 0
-    both_ways(site, "n1", "zone", words)
-    assert site.method("n1", f"zpool stop {pool}") == 0
-
-
-def test_a_server_in_a_zone_is_reached_through_an_address_of_the_zone_only(site: Site) -> None:
-    pool, words = "group=g resource=d pool=tank", "zone=web1 config=/etc/sundog/files/web1.cfg"
     address = "group=g resource=i address=10.79.0.105/24"
     for line in (f"zpool start {pool}", f"zone start group=g resource=z {words}", f"floating-ip start {address}"):
         assert site.method("n1", line) == 0, site.sh("n1", "tail -1 /var/tmp/asked")
@@ -231,25 +218,20 @@ def test_a_server_in_a_zone_is_reached_through_an_address_of_the_zone_only(site:
     site.sh("n1", "zoneadm -z web1 reboot")
     assert site.method("n1", f"floating-ip probe {address} zone=web1") == 1
     both_ways(site, "n1", "floating-ip", "address=10.79.0.105/24 zone=web1")
-    for line in (f"zone stop group=g resource=z {words}", f"zpool stop {pool}"):
-        assert site.method("n1", line) == 0
+    site.leave("n1", words)
 
 
-def test_a_zone_whose_pool_somebody_took_away_is_stopped_and_starts_again(site: Site) -> None:
-    pool, words = "group=g resource=d pool=tank", "group=g resource=z zone=web1 config=/etc/sundog/files/web1.cfg"
-    assert site.method("n1", f"zpool start {pool}") == site.method("n1", f"zone start {words}") == 0
-    site.sh("n1", "zoneadm -z web1 halt && zpool export tank")
-    assert ":web1:installed:" in site.sh("n1", "zoneadm list -cp")
-    assert site.method("n1", f"zone stop {words}") == 0
-    assert ":web1:configured:" in site.sh("n1", "zoneadm list -cp")
-    for line in (f"zpool start {pool}", f"zone start {words}", f"zone stop {words}", f"zpool stop {pool}"):
-        assert site.method("n1", line) == 0, site.sh("n1", "tail -1 /var/tmp/asked")
-
-
-def test_a_zone_on_a_full_pool_starts_again(site: Site) -> None:
+def test_a_zone_starts_again_when_somebody_took_its_pool_away_and_when_that_is_full(site: Site) -> None:
     """zfs-fuse refuses `zfs set` then, and so the detach; illumos lets it use what it keeps back (dsl_synctask.h)."""
     pool, words = "group=g resource=d pool=tank", "zone=web1 config=/etc/sundog/files/web1.cfg"
-    assert site.method("n1", f"zpool start {pool}") == site.method("n1", f"zone start group=g resource=z {words}") == 0
+    start, stop = (f"zone {method} group=g resource=z {words}" for method in ("start", "stop"))
+    site.install("n1", "web1")
+    assert site.method("n1", f"zpool start {pool}") == site.method("n1", start) == 0
+    site.sh("n1", "zoneadm -z web1 halt && zpool export tank")
+    assert ":web1:installed:" in site.sh("n1", "zoneadm list -cp")
+    assert site.method("n1", stop) == 0
+    assert ":web1:configured:" in site.sh("n1", "zoneadm list -cp")
+    assert site.method("n1", f"zpool start {pool}") == site.method("n1", start) == 0
     site.sh("n1", "dd if=/dev/zero of=/tank/full bs=64k 2> /dev/null; true")
     try:
         assert "pool tank is full" in site.sh("n1", f"{METHOD} zpool probe pool=tank")
@@ -261,10 +243,8 @@ def test_a_zone_on_a_full_pool_starts_again(site: Site) -> None:
 
 def test_a_zone_goes_on_after_each_crash_of_its_owner_on_the_other_host_and_on_the_same(site: Site) -> None:
     zone, root = "zone=web1 config=/etc/sundog/files/web1.cfg", "/tank/web1/root/root"
-    site.sh("n1", "zpool import -f -o cachefile=none tank && { test -d /tank/web1 || { zonecfg -z web1 -f "
-                  "/etc/sundog/files/web1.cfg && zoneadm -z web1 install && zoneadm -z web1 detach; }; } && "
-                  "zpool export tank")
-    for number, node in enumerate(("n1", "n2", "n2", "n1", "n2")):
+    site.install("n1", "web1")
+    for number, node in enumerate(("n1", "n2", "n2")):
         site.take(node, zone)
         assert site.sh(node, f"ls {root} | grep -c crash; touch {root}/crash{number}; sync") == str(number)
         # As beadm(8) does it for the zones of a host that is updated.
@@ -272,19 +252,9 @@ def test_a_zone_goes_on_after_each_crash_of_its_owner_on_the_other_host_and_on_t
                 f"-o org.opensolaris.libbe:active=on -o org.opensolaris.libbe:parentbe={node}-new "
                 f"tank/web1/ROOT/zbe@{number} tank/web1/ROOT/zbe-{number}")
         site.crash(node)
-
-
-def test_a_zone_that_solaris_finds_unavailable_after_a_crash_is_attached_and_booted(site: Site) -> None:
-    zone = "zone=web3 config=/etc/sundog/files/web3.cfg"
-    site.sh("n3", "zpool import -f -o cachefile=none tank && zonecfg -z web3 -f /etc/sundog/files/web3.cfg && "
-                  "zoneadm -z web3 install && zoneadm -z web3 detach")
-    site.take("n3", zone)
-    site.crash("n3")
-    site.until(lambda: site.sh("n3", "zoneadm -z web3 list -p").split(":")[2] == "unavailable")
-    assert site.method("n3", f"zone stop group=g resource=z {zone}") == 0
-    site.take("n3", zone)
-    for words in (f"zone stop group=g resource=z {zone}", "zpool stop group=g resource=d pool=tank"):
-        assert site.method("n3", words) == 0
+    site.take("n1", zone)
+    assert site.sh("n1", f"ls {root} | grep -c crash") == "3"
+    site.leave("n1", zone)
 
 
 def test_the_address_of_a_zone_with_a_stack_of_its_own_is_watched_there(site: Site) -> None:
@@ -304,24 +274,29 @@ def test_the_address_of_a_zone_with_a_stack_of_its_own_is_watched_there(site: Si
 
 
 def test_a_zone_of_solaris_goes_to_and_fro_with_its_newest_data_and_one_boot_environment(site: Site) -> None:
-    """By moves and by crashes, in every order of two; each attach is as Oracle's own cluster does it."""
-    zone = "zone=web3 config=/etc/sundog/files/web3.cfg"
-    site.sh("n3", "zpool import -f -o cachefile=none tank && { test -d /tank/web3 || { zonecfg -z web3 -f "
-                  "/etc/sundog/files/web3.cfg && zoneadm -z web3 install && zoneadm -z web3 detach; }; } && "
-                  "zpool export tank")
-    for number in range(10):
-        node = f"n{3 + number % 2}"
-        site.wait_back(node)
+    """By moves and by crashes, in every order of two; each attach is as Oracle's own cluster does it.
+
+    In the end it stays with a host that has crashed, and finds it unavailable.
+    """
+    def takes(node: str, written: int) -> None:
         site.take(node, zone)
-        assert site.sh(node, "cd /tank/web3/root/root && ls went* | wc -l") == str(number)
+        assert site.sh(node, "cd /tank/web3/root/root && ls went* | wc -l") == str(written)
         assert site.sh(node, "zfs list -H -r -o name tank/web3 | grep -c 'ROOT/[^/]*$'") == "1"
-        write_fsynced(site.lab, node, f"/tank/web3/root/root/went{number}", "here")
-        if number % 4 < 2:
-            site.lab.kill(node)
-            site.lab.boot(node)
+        write_fsynced(site.lab, node, f"/tank/web3/root/root/went{written}", "here")
+
+    zone = "zone=web3 config=/etc/sundog/files/web3.cfg"
+    site.install("n3", "web3")
+    for number, end in enumerate(("move", "crash", "crash", "move", "move", "crash")):
+        node = f"n{3 + number % 2}"
+        takes(node, number)
+        if end == "move":
+            site.leave(node, zone)
         else:
-            for words in (f"zone stop group=g resource=z {zone}", "zpool stop group=g resource=d pool=tank"):
-                assert site.method(node, words) == 0
+            site.crash(node)
+    site.until(lambda: site.sh("n4", "zoneadm -z web3 list -p").split(":")[2] == "unavailable")
+    assert site.method("n4", f"zone stop group=g resource=z {zone}") == 0
+    takes("n4", 6)
+    site.leave("n4", zone)
 
 
 def test_a_service_of_the_host_is_switched_until_the_next_boot(site: Site) -> None:
