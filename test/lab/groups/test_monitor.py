@@ -43,9 +43,10 @@ def test_a_probe_command_that_hangs_could_not_tell_and_one_that_fails_says_no(si
     site.sh("n1", "touch /var/tmp/hangs")
     site.until("it could not tell", lambda: watch(site).get("server") == "unknown", 15)
     site.sh("n1", "touch /var/tmp/ill; rm /var/tmp/hangs")
-    site.until("it is ill, and restarted", lambda: "server of group tcp is restarted on n1: refused" in
-               site.sh("n1", "sundog log --local -n 50"), 15)
+    said = "server of group tcp is restarted on n1: refused"
+    site.until("it is ill, and restarted", lambda: said in site.lab.path("n1", "/var/sundog/journal").read_text(), 15)
     site.sh("n1", "rm /var/tmp/ill")
+    assert said in site.sh("n1", "sundog log --local -n 50")
     site.until("it is well", lambda: watch(site).get("server") == "good", 15)
     site.until("somebody is told", lambda: "tcp serves again on n1" in site.sh("n1", "cat /var/tmp/told", False), 20)
     assert '"cause": "refused"' in site.sh("n1", "sundog incident show --json")

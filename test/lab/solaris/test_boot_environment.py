@@ -1,5 +1,4 @@
 """A host that boots a clone of the file system that its votes are kept on, as another boot environment is."""
-import json
 from pathlib import Path
 from typing import Iterator
 
@@ -27,7 +26,7 @@ def site(tmp_path: Path) -> Iterator[Site]:
 
 
 def life(site: Site) -> str:
-    return str(json.loads(site.sh("n2", "sundog quorum status --json"))["holders"]["n1"]["life"])
+    return str(site.control("n2").quorum()["holders"]["n1"]["life"])
 
 
 def boots(site: Site, environment: str, instead_of: str) -> None:
@@ -46,6 +45,6 @@ def test_a_clone_of_the_vote_file_does_not_vote_and_the_cluster_takes_the_node_i
     boots(site, "be2", instead_of="be1")
     assert "VOTE-COPIED" in site.sh("n1", "sundog log --local -n 50")
     assert "ledger.copied" in site.sh("n1", "ls /var/sundog")
-    site.until("n1 has a vote of another life", lambda: life(site) not in ("", first) and life(site).endswith("+"))
+    site.until("n1 has a vote of another life", lambda: (now := life(site)) != first and now.endswith("+"))
     boots(site, "be1", instead_of="be2")
     assert "VOTE-COPIED" not in site.sh("n1", "sundog log --local -n 5")

@@ -32,8 +32,7 @@ def two(tmp_path: Path) -> Iterator[Site]:
 
 
 def votes(site: Site, node: str) -> bool:
-    text = site.sh("n1", "sundog quorum status --json", check=False)
-    return text.startswith("{") and json.loads(text)["holders"].get(node, {}).get("votes") is True
+    return site.control("n1").quorum()["holders"].get(node, {}).get("votes") is True
 
 
 def restart(site: Site, node: str) -> None:
@@ -51,11 +50,13 @@ def test_hosts_and_coordinators_come_and_go_while_a_client_asks_a_group(two: Sit
     two.sh("n3", f"cat > /etc/sundog/cluster.yaml <<'END'\n{two.sh('n2', 'cat /etc/sundog/cluster.yaml')}END\n")
     two.start("n3")
     two.until("n3 votes", lambda: votes(two, "n3"))
+    assert json.loads(two.sh("n1", "sundog quorum status --json"))["holders"]["n3"]["votes"] is True
     assert two.status("n1")["nodes"]["n3"]["state"] == "up"
     said = two.sh("n1", "sundog node remove n3")
     assert "nodes taken out: n3" in said
     two.until("n2 knows", lambda: set(two.status("n2")["nodes"]) == {"n1", "n2"})
-    two.until("n3 knows", lambda: "not among its nodes" in two.sh("n3", "sundog log --local", check=False))
+    two.until("n3 knows", lambda: "not among its nodes" in two.lab.path("n3", "/var/sundog/journal").read_text())
+    assert "not among its nodes" in two.sh("n3", "sundog log --local")
     assert "is suspended" in two.sh("n1", "sundog suspend --for 1h --reason upgrade")
     for node in ("n2", "n1"):
         restart(two, node)

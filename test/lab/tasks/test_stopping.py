@@ -1,10 +1,12 @@
 """Coordinators that are disabled, a cluster that is stopped, a host that is renamed: no host that serves is reset."""
 import json
+from functools import partial
 from pathlib import Path
 from typing import Iterator, List, Tuple
 
 import pytest
 
+from lab.shared_pool import service_state
 from lab.site import COORDINATOR, Site, layout
 from lab.witness_site import WitnessProcess, third_site
 from sunlab.lab import Lab
@@ -24,20 +26,21 @@ class Served(Site):
     def begin(self) -> None:
         self.start()
         for node in self.nodes:
-            self.until(f"{node} has the group online", lambda node=node: self.owner(node), 60)      # type: ignore[misc]
+            self.until(f"{node} has the group online", partial(self.owner, node), 60)
         self.until("all vote", self.all_vote)
         self.inits = dict(self.lab.init_pids())
 
     def all_vote(self) -> bool:
-        told = json.loads(self.sh(self.nodes[0], "sundog quorum status --json", check=False) or "{}")
-        return "holders" in told and all(one["votes"] for one in told["holders"].values())
+        return all(one["votes"] for one in self.control(self.nodes[0]).quorum()["holders"].values())
+
+    def has_ended(self, node: str) -> bool:
+        return service_state(self.lab, node, COORDINATOR) == "disabled"
 
     def disabled(self, *nodes: str) -> None:
         for node in nodes:
             self.sh(node, f"svcadm disable {COORDINATOR}")
         for node in nodes:
-            self.until(f"the coordinator of {node} has ended", lambda node=node:            # type: ignore[misc]
-                       self.state(node, COORDINATOR) == "disabled", 15)
+            self.until(f"the coordinator of {node} has ended", partial(self.has_ended, node), 15)
 
     def one_after_the_other(self) -> None:
         """The owner last: it serves until then."""
@@ -119,9 +122,11 @@ def two(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
     for site in up(file, ("n1", "n2")):
         site.sh("n1", "zpool create tank c0t1d0s0 && zpool export tank")
         witness = WitnessProcess(site.lab, folder, f"10.{NET}.9.9")
-        witness.start()
-        yield site
-        witness.stop()
+        try:
+            witness.start()
+            yield site
+        finally:
+            witness.stop()
 
 
 @pytest.mark.parametrize("third", list(QUORUM))
@@ -144,14 +149,15 @@ def test_a_coordinator_waits_for_a_group_that_somebody_uses_unless_it_is_enabled
         two.until("it says who", lambda: "/tank" in two.status(owner).get("host", {}).get("coordinator", ""))
         ending = two.pid(owner)
         two.sh(owner, f"svcadm enable {COORDINATOR}")
-        two.until("another goes on", lambda: two.pid(owner) not in ("", ending) and two.status(owner).get("lease_s"))
+        two.until("another goes on", lambda: (now := two.status(owner)).get("lease_s")
+                  and "/tank" not in now["host"].get("coordinator", "") and two.pid(owner) not in ("", ending))
         assert two.owner(owner) == owner
         two.sh(owner, f"svcadm disable {COORDINATOR}")
         two.until("it waits again", lambda: "/tank" in two.status(owner).get("host", {}).get("coordinator", ""))
     finally:
         user.kill()
         user.wait()
-    two.until("it has ended", lambda: two.state(owner, COORDINATOR) == "disabled")
+    two.until("it has ended", lambda: two.has_ended(owner))
     other = next(node for node in two.nodes if node != owner)
     two.until("the other host has the group", lambda: two.owner(other) == other)
     assert two.lab.init_pids() == two.inits

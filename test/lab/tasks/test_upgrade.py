@@ -92,8 +92,9 @@ def test_hosts_are_upgraded_one_by_one_and_no_answer_is_missed(old: Site, tmp_pa
         if node == "n3":
             said = old.sh(node, f"sundog node add n4 --address 10.{NET}.0.4 2>&1 || true")
             assert "earlier version" in said, said
-    old.until("all use the new format", lambda: "FORMAT" in "".join(
-        old.sh(node, "sundog log -n 100", check=False) for node in NODES))
+    old.until("all use the new format", lambda: any(
+        "FORMAT" in old.lab.path(node, "/var/sundog/journal").read_text() for node in NODES))
+    assert "FORMAT" in old.sh("n1", "sundog log -n 100")
     assert missed(client) == ""
     assert old.sh("n1", "svcs -Hp sundog/resource/exec:tcp.server").split("\n")[1].split()[1] == server
     old.sh("n1", "sundog group move tcp --node n3")
