@@ -8,14 +8,15 @@ import shutil
 import socket
 import threading
 import time
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, Dict, Iterable, Iterator, List, Mapping, Optional, Sequence, Tuple
 
 from lab.site import Site
+from sundog.errors import SundogError
 from sunlab import linux
 from sunlab.demo.shop import PARTS, write_key
-from sunlab.lab import Lab
+from sunlab.lab import Lab, LabError
 
 NODES = ("n1", "n2")
 FILES, ORDERS = "/opt/shop/store.py", "/files/orders"
@@ -32,7 +33,6 @@ with socket.create_connection(("127.0.0.1", int(sys.argv[1]))) as server:
     server.sendall(b"GET / HTTP/1.0\\r\\n\\r\\n")
     print(server.makefile().readlines()[-1].strip())
 """
-OFTEN = "{every: 2s, within: 4s}"
 
 
 def groups(net: int) -> Dict[str, Mapping[str, str]]:
@@ -50,7 +50,7 @@ def groups(net: int) -> Dict[str, Mapping[str, str]]:
     }
 
 
-def lay_out(folder: Path, name: str, net: int, wanted: Mapping[str, Mapping[str, str]], watch: str = OFTEN,
+def lay_out(folder: Path, name: str, net: int, wanted: Mapping[str, Mapping[str, str]], watch: str = "",
             disks: Optional[Mapping[str, Any]] = None, files: Optional[Mapping[str, str]] = None,
             order: Mapping[str, str] = {}, more: Sequence[str] = (),
             monitors: Mapping[str, Mapping[str, str]] = {}) -> Path:
@@ -174,22 +174,32 @@ class Watched(Site):
 
     def verdict(self, group: str, node: str, *words: str) -> str:
         """Wait until `sundog explain` has these words of that host, which looks every 30 s; the line."""
-        def said() -> str:
-            rows = self.sh("n1", f"sundog explain {group}", check=False).splitlines()
-            found = next((row for row in rows if row.startswith(f"{node} ")), "")
-            return found if all(word in found for word in words) else ""
-        return str(self.until(f"explain {group} says of {node}: {words}", said, 45))
+        self.until(f"explain {group} says of {node}: {words}", lambda: all(
+            word in self._verdict(group, node) for word in words), 60)
+        rows = self.sh("n1", f"sundog explain {group}", check=False).splitlines()
+        found = next(row for row in rows if row.startswith(f"{node} "))
+        assert all(word in found for word in words), rows
+        return found
 
     def fit(self, group: str, node: str) -> None:
         """Wait until nothing speaks against that host."""
-        self.until(f"{group} could run on {node}", lambda: any(
-            row.split() in ([node, "fits"], [node, "chosen"]) for row in
-            self.sh("n1", f"sundog explain {group}", check=False).splitlines()), 45)
+        self.until(f"{group} could run on {node}", lambda: self._verdict(group, node) in ("fits", "chosen"), 60)
+
+    def _verdict(self, group: str, node: str) -> str:
+        with suppress(LabError, SundogError):
+            told = self.control("n1").explain(group)
+            return "".join(one["verdict"] for one in told["candidates"] if told["seen_by"] and one["node"] == node)
+        return ""
+
+    def lines(self, node: str, file: str) -> List[str]:
+        """The whole lines that the host has written there, read without a command."""
+        with suppress(FileNotFoundError):
+            return self.lab.path(node, file).read_text().split("\n")[:-1]
+        return []
 
     def entries(self, *codes: str) -> List[Dict[str, Any]]:
         """What both hosts have written under these codes, in order."""
-        rows = [json.loads(line) for node in self.nodes
-                for line in self.sh(node, "cat /var/sundog/journal", check=False).splitlines()]
+        rows = [json.loads(line) for node in self.nodes for line in self.lines(node, "/var/sundog/journal")]
         return sorted((row for row in rows if row["code"] in codes), key=lambda row: str(row["time"]))
 
     def journal(self, *codes: str) -> List[str]:

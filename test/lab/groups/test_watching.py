@@ -1,7 +1,9 @@
-"""A group that says online serves its users: what goes wrong on its host is seen, and mended or moved."""
+"""A group that says online serves its users: what goes wrong on its host is seen, and mended or moved.
+
+A standby looks at itself every 30 s: the tests are in such an order that others run while one would wait for that.
+"""
 import json
 import os
-import time
 from pathlib import Path
 from typing import Iterator
 
@@ -9,30 +11,31 @@ import pytest
 
 from lab.manual import commands
 from lab.watching import ORDERS, Watched, groups, lay_out
+from sundog.monitord.judge import UNSURE_TIMES
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(180), pytest.mark.xdist_group("watching")]
 NET = 89
 SERVER_PID = "pgrep -of '[s]tore.py 7001'"
-#: Each question costs it a third of a second of a processor.
+#: It takes one question after the other, and computes for a third of a second on each.
 SUMS = """#!/usr/bin/python3 -IS
-import os, signal, socket, time
-signal.signal(signal.SIGCHLD, signal.SIG_IGN)
+import contextlib, socket, time
 door = socket.create_server(("", 7002), backlog=64)
 while True:
     client, _ = door.accept()
-    if os.fork() == 0:
+    with client, contextlib.suppress(OSError):
         client.recv(1000)
-        while time.process_time() < 0.3:
+        done_at = time.monotonic() + 0.3
+        while time.monotonic() < done_at:
             pass
         client.sendall(b"HTTP/1.0 200 OK\\r\\n\\r\\n42\\n")
-        os._exit(0)
-    client.close()
 """
-BUSY = {"server": "type: exec, start: /usr/bin/python3 -IS /opt/shop/sums &, probe: /opt/shop/ask 7002, "
-                  "watch: {every: 2s, within: 1s}"}
+BUSY = {"server": "type: exec, start: /usr/bin/python3 -IS /opt/shop/sums &, "
+                  "probe: '/usr/bin/echo >> /var/tmp/looks; /opt/shop/ask 7002', watch: {every: 1s, within: 1s}"}
+#: Each look costs commands: only what a test waits for is looked at more often than is preset.
+WATCHES = {("db", "server"): "{every: 2s}", ("files", "data"): "{every: 5s}", ("shop", "zone"): "{every: 5s}"}
 #: One asks the zone's page from inside, where it has its own loopback.
-MONITORS = {"shop": {"inside": "type: http, url: 'http://127.0.0.1/', zone: web1, every: 2s"},
+MONITORS = {"shop": {"inside": "type: http, url: 'http://127.0.0.1/', zone: web1, every: 20s"},
             "db": {"odd": "type: command, run: /usr/bin/test ! -e /var/tmp/odd, every: 1s, start_wait: 1s"}}
 
 
@@ -40,6 +43,8 @@ MONITORS = {"shop": {"inside": "type: http, url: 'http://127.0.0.1/', zone: web1
 def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
     """What was there before the cluster: n1 sees an older pool ledger, and not the group's own; n2 has a zone web1."""
     wanted = {**groups(NET), "ledger": {"data": "type: zpool, pool: ledger"}, "busy": BUSY}
+    for (group, resource), watch in WATCHES.items():
+        wanted[group] = {**wanted[group], resource: f"{wanted[group][resource]}, watch: {watch}"}
     folder: Path = tmp_path_factory.mktemp("watching")
     lab_file = lay_out(folder, f"wa{os.getpid() % 100000}", NET, wanted, order={"ledger": "[n2, n1]"},
                        disks={"c0t3d0s0": {"size": "64M"}, "c0t4d0s0": {"size": "64M"}}, files={"/opt/shop/sums": SUMS},
@@ -57,47 +62,28 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
         site.sh("n2", "zonecfg -z web1 'create -b; set zonepath=/old/web1; set brand=sparse'")
         site.prepare({"shop": "c0t1d0s0", "files": "c0t2d0s0"}, zone="web1")
         site.begin(wanted)
+        site.control("n1").request("offline", "busy", "")
         yield site
 
 
 @pytest.fixture
-def site(built: Watched) -> Iterator[Watched]:
-    yield built
+def site(built: Watched) -> Watched:
     built.whole()
+    return built
 
 
-def test_a_standby_that_has_another_pool_or_zone_of_that_name_is_unfit_and_says_of_both_what_they_are(
-        site: Watched) -> None:
-    ours = site.sh("n2", "zpool list -H -o guid ledger").strip()
-    older = site.sh("n1", "zpool import").partition("pool: ledger")[2].split()[1]
-    site.verdict("ledger", "n1", ours, older, "sundog group accept ledger")
-    site.verdict("shop", "n2", "/old/web1", "/shop/web1")
-    done = site.lab.exec("n1", ["sundog", "group", "move", "ledger", "--node", "n1"], check=False)
-    assert done.returncode != 0 and older in done.stderr
-    assert site.places("ledger") == ("n2", "n1")
-    site.sh("n2", "zonecfg -z web1 delete -F")
+def forget_the_other_zone(site: Watched) -> None:
+    if "/old/web1" in site.sh("n2", "zoneadm list -cp"):
+        site.sh("n2", "zonecfg -z web1 delete -F")
 
 
 def test_an_address_that_somebody_deletes_is_back(site: Watched) -> None:
     here, _ = site.places("db")
     name = site.sh(here, f"ipadm show-addr -p -o addrobj,addr | grep 10.{NET}.0.103").partition(":")[0]
     site.sh(here, f"ipadm delete-addr {name}")
-    site.serves("db", here, 15)
+    site.serves("db", here, 30)
     assert f"ip of group db is ill on {here}: address 10.{NET}.0.103/24 is not on this host" in site.journal(
         "RESOURCE-ILL")
-
-
-def test_a_monitor_asks_in_the_zone_and_what_one_finds_bad_is_restarted(site: Watched) -> None:
-    there, _ = site.places("shop")
-    site.until("the zone's page is good", lambda: site.entry("shop", there)["monitors"]["inside"]["state"] == "good")
-    here, _ = site.places("db")
-    before = site.sh(here, SERVER_PID)
-    site.sh(here, "touch /var/tmp/odd")
-    said = f"server of group db is ill on {here}: monitor odd: it says nothing (status 1)"
-    site.until("the server is ill", lambda: said in site.journal("RESOURCE-ILL"))
-    site.sh(here, "rm /var/tmp/odd")
-    site.until("it is restarted", lambda: site.sh(here, SERVER_PID, check=False) not in ("", before))
-    site.serves("db", here, 15)
 
 
 def test_a_server_that_hangs_is_restarted_and_one_that_refuses_on_one_host_moves(site: Watched) -> None:
@@ -115,13 +101,49 @@ def test_a_server_that_hangs_is_restarted_and_one_that_refuses_on_one_host_moves
         site.sh(here, "rm -f /var/tmp/refuse.7001")
 
 
+def test_a_monitor_asks_in_the_zone_and_what_one_finds_bad_is_restarted(site: Watched) -> None:
+    there, _ = site.places("shop")
+    site.until("the zone's page is good", lambda: site.entry("shop", there)["monitors"]["inside"]["state"] == "good",
+               60)
+    here, _ = site.places("db")
+    before = site.sh(here, SERVER_PID)
+    site.sh(here, "touch /var/tmp/odd")
+    said = f"server of group db is ill on {here}: monitor odd: it says nothing (status 1)"
+    site.until("the server is ill", lambda: said in site.journal("RESOURCE-ILL"))
+    site.sh(here, "rm /var/tmp/odd")
+    site.until("it is restarted", lambda: site.sh(here, SERVER_PID, check=False) not in ("", before))
+    site.serves("db", here, 15)
+
+
+def test_a_standby_that_has_another_pool_or_zone_of_that_name_is_unfit_and_says_of_both_what_they_are(
+        site: Watched) -> None:
+    ours = site.sh("n2", "zpool list -H -o guid ledger").strip()
+    older = site.sh("n1", "zpool import").partition("pool: ledger")[2].split()[1]
+    site.verdict("ledger", "n1", ours, older, "sundog group accept ledger")
+    site.verdict("shop", "n2", "/old/web1", "/shop/web1")
+    done = site.lab.exec("n1", ["sundog", "group", "move", "ledger", "--node", "n1"], check=False)
+    assert done.returncode != 0 and older in done.stderr
+    assert site.places("ledger") == ("n2", "n1")
+    forget_the_other_zone(site)
+
+
+def test_a_group_leaves_a_host_whose_public_cable_is_pulled(site: Watched) -> None:
+    here, other = site.places("db")
+    site.fit("db", other)
+    site.until("the move is foretold", lambda: other == site.control(other).ask(
+        op="simulate", fail=f"{here}:public")["simulate"]["groups"]["db"]["to"])
+    site.lab.unplug(here, "net0")
+    site.serves("db", other, 30)
+    assert "net0 has no link" in site.entry("db", other)["why"]
+
+
 def test_another_machine_that_answers_for_an_address_is_named(site: Watched) -> None:
     here, _ = site.places("twin")
     address = f"10.{NET}.0.104/24"
     mac = site.sh("client", "ip -o link show net0").split("link/ether ")[1].split()[0]
     site.sh("client", f"ip address add {address} dev net0")
     try:
-        said = site.until("it is told", lambda: site.watch("twin", "ip").get("warning"), 30)
+        said = site.until("it is told", lambda: site.watch("twin", "ip").get("warning"), 60)
         assert f"another machine, {':'.join(f'{int(part, 16):x}' for part in mac.split(':'))}, answers" in said
         assert site.places("twin")[0] == here
     finally:
@@ -129,49 +151,63 @@ def test_another_machine_that_answers_for_an_address_is_named(site: Watched) -> 
 
 
 def test_a_healthy_server_that_is_too_busy_to_answer_its_checks_is_left_alone(site: Watched) -> None:
-    here, _ = site.places("busy")
-    server = site.sh(here, "pgrep -of '[s]hop/sums'")
-    with site.crowd(here, 7002, clients=8 * (os.cpu_count() or 1)):
-        since = time.monotonic()
-        site.until("its checks time out, for long", lambda: "did not end within" in site.watch("busy", "server").get(
-            "said", "") and time.monotonic() > since + 30, 60)
-    assert site.places("busy")[0] == here and site.sh(here, "pgrep -of '[s]hop/sums'") == server
-    assert [line for line in site.journal("RESOURCE-ILL", "RESTARTING", "MOVE") if "group busy" in line] == []
+    def said() -> str:
+        return str(site.watch("busy", "server").get("said", ""))
 
-
-def test_a_pool_that_fills_up_is_told_in_time_and_resets_no_host(site: Watched) -> None:
-    here, _ = site.places("shop")
-    booted = site.lab.init_pids()[here]
-    site.lab.exec(here, ["sh", "-c", "dd if=/dev/zero of=/shop/all bs=1024k 2> /dev/null || :"], timeout=60)
-    site.until("it is told", lambda: "full" in site.watch("shop", "data").get("warning", ""))
-    site.sh(here, "zoneadm -z web1 halt")
-    site.until("the page is back", lambda: site.asked("shop"))
-    site.sh(here, "rm /shop/all")
-    assert site.places("shop")[0] == here and site.lab.init_pids()[here] == booted
-
-
-def test_a_zone_that_somebody_shuts_down_boots_again_and_moves_when_that_does_not_help(site: Watched) -> None:
-    here, other = site.places("shop")
-    if "/old/web1" in site.sh("n2", "zoneadm list -cp"):
-        site.sh("n2", "zonecfg -z web1 delete -F")
-    site.fit("shop", other)
-    site.sh(here, "zlogin web1 /usr/sbin/init 5")
-    site.until("the page is gone", lambda: not site.asked("shop"))
-    site.serves("shop", here, 30)
-    for _ in range(2):
-        site.until("the page is back", lambda: site.asked("shop"))
-        site.sh(here, "zoneadm -z web1 halt || :")
-    site.serves("shop", other, 30)
+    site.control("n1").request("online", "busy", "")
+    try:
+        here, _ = site.places("busy")
+        server = site.until("it has been started", lambda: site.sh(here, "pgrep -of '[s]hop/sums'", check=False))
+        site.until("it answers", lambda: said() == "42")
+        with site.crowd(here, 7002, clients=6):
+            site.until("a check times out", lambda: "did not end within" in said())
+            # It is judged after so many, and one more has begun only when that is done.
+            enough = len(site.lines(here, "/var/tmp/looks")) + UNSURE_TIMES + 1
+            site.until("more of them do", lambda: len(site.lines(here, "/var/tmp/looks")) >= enough, 60)
+            assert "did not end within" in said()
+        assert site.places("busy")[0] == here and site.sh(here, "pgrep -of '[s]hop/sums'") == server
+        assert [line for line in site.journal("RESOURCE-ILL", "RESTARTING", "MOVE") if "group busy" in line] == []
+    finally:
+        site.control("n1").request("offline", "busy", "")
 
 
 def test_a_zone_boots_again_with_its_changed_file(site: Watched) -> None:
     here, _ = site.places("shop")
+    forget_the_other_zone(site)
     export, vi, apply = commands("Change a zone's file")
     file = vi.split()[1].replace("zones/", "")
     edit = f"sed -i '$a add attr; set name=owner; set type=string; set value=ann; end' {file}"
     site.lab.exec(here, ["/bin/sh", "-ec", f"cd /var/tmp; {export}; {edit}; {apply} --yes"], timeout=120)
     site.serves("shop", here, 60)
     assert "value: ann" in site.sh(here, "zonecfg -z web1 info attr")
+
+
+def test_a_zone_that_ends_boots_again_on_a_pool_that_fills_up_and_moves_when_that_does_not_help(site: Watched) -> None:
+    """That the pool fills up is told in time, and resets no host."""
+    def boots_again_after(command: str) -> None:
+        site.sh(here, command)
+        site.until("the page is gone", lambda: not site.asked("shop"))
+        site.serves("shop", here, 60)
+
+    here, other = site.places("shop")
+    booted = site.lab.init_pids()[here]
+    forget_the_other_zone(site)
+    site.serves("shop", here, 30)
+    site.sh(here, "dd if=/dev/zero of=/shop/room bs=1024k count=3")
+    site.lab.exec(here, ["sh", "-c", "dd if=/dev/zero of=/shop/all bs=1024k 2> /dev/null || :"], timeout=60)
+    try:
+        site.until("it is told", lambda: "full" in site.watch("shop", "data").get("warning", ""))
+        # The lab's svc.startd ends, and its zone with it, if it cannot write a single block as it boots.
+        site.sh(here, "rm /shop/room && sync")
+        site.until("there is a little room", lambda: int(site.sh(here, "zfs get -Hp -o value available shop")) > 2**20)
+        boots_again_after("zoneadm -z web1 halt")
+    finally:
+        site.sh(here, "rm /shop/all")
+    boots_again_after("zlogin web1 /usr/sbin/init 5")
+    site.fit("shop", other)
+    site.sh(here, "zoneadm -z web1 halt")
+    site.serves("shop", other, 60)
+    assert site.lab.init_pids()[here] == booted
 
 
 def test_a_host_that_alone_lost_the_disk_of_a_pool_is_reset_and_the_other_takes_over(site: Watched) -> None:
@@ -185,13 +221,3 @@ def test_a_host_that_alone_lost_the_disk_of_a_pool_is_reset_and_the_other_takes_
     assert site.lab.init_pids().get(here) != booted
     assert "4711" in site.sh(other, f"cat {ORDERS}").split()
     assert f"data of group files is ill on {here}: pool files is SUSPENDED on this host" in site.journal("RESOURCE-ILL")
-
-
-def test_a_group_leaves_a_host_whose_public_cable_is_pulled(site: Watched) -> None:
-    here, other = site.places("db")
-    site.fit("db", other)
-    site.until("the move is foretold", lambda: other == site.control(other).ask(
-        op="simulate", fail=f"{here}:public")["simulate"]["groups"]["db"]["to"])
-    site.lab.unplug(here, "net0")
-    site.serves("db", other, 30)
-    assert "net0 has no link" in site.entry("db", other)["why"]

@@ -21,8 +21,8 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
     wanted = {
         "files": groups(NET)["files"],
         "deep": {"outer": "type: zpool, pool: outer", "inner": "type: zpool, pool: inner, needs: [outer]"},
-        "deaf": {"server": "type: exec, start: /usr/bin/sh /opt/shop/deaf &, stop_timeout: 8s",
-                 "ip": f"type: floating-ip, address: 10.{NET}.0.105/32"}}
+        "deaf": {"server": "type: exec, start: /usr/bin/sh /opt/shop/deaf &, stop_timeout: 8s"},
+        "lone": {"ip": f"type: floating-ip, address: 10.{NET}.0.105/32"}}
     file = lay_out(tmp_path_factory.mktemp("stops"), f"ws{os.getpid() % 100000}", NET, wanted, "off",
                    disks={"c0t3d0s0": {"size": "64M"}, "c0t4d0s0": {"size": "64M"}}, files={"/opt/shop/deaf": DEAF})
     with Lab.up(file) as lab:
@@ -36,9 +36,9 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
 
 
 @pytest.fixture
-def site(built: Watched) -> Iterator[Watched]:
-    yield built
+def site(built: Watched) -> Watched:
     built.whole()
+    return built
 
 
 def move(site: Watched, group: str, node: str, *more: str) -> "subprocess.CompletedProcess[str]":
@@ -64,7 +64,8 @@ def test_a_move_names_who_is_in_the_pool_and_what_is_mounted_of_it_and_stops_not
 
 def test_a_group_that_turns_out_to_be_used_while_it_stops_is_started_again_where_it_was(site: Watched) -> None:
     here, other = site.places("files")
-    slips_in = f"while pgrep -f '[s]tore.py 7000' > /dev/null; do sleep 0.05; done; cd /files && {SITS}"
+    server = site.sh(here, "pgrep -of '[s]tore.py 7000'").strip()
+    slips_in = f"while [ -d /proc/{server} ]; do sleep 0.05; done; cd /files && {SITS}"
     with site.lab.popen(here, ["/bin/sh", "-c", slips_in]) as shell:
         done = move(site, "files", other)
         assert done.returncode != 0 and "sits in /files" in done.stderr
@@ -85,14 +86,14 @@ def test_a_process_that_outlives_a_stop_is_named_with_the_end_of_the_wait(site: 
 
 
 def test_an_address_of_its_own_network_finds_its_interface_and_a_hosts_own_named_alike_stays(site: Watched) -> None:
-    here, _ = site.places("deaf")
+    here, _ = site.places("lone")
     assert f"10.{NET}.0.105/32" in site.sh(here, "ipadm show-addr -p -o addrobj,addr | grep net0/")
     site.sh(here, f"ipadm create-addr -t -T static -a 10.{NET}.0.77/24 net0/sdlan")
-    site.sh("n1", "sundog group offline deaf")
+    site.sh("n1", "sundog group offline lone")
     assert f"10.{NET}.0.77" in site.sh(here, "ipadm show-addr") and f"10.{NET}.0.105" not in site.sh(
         here, "ipadm show-addr")
-    site.sh("n1", f"sundog group online deaf --node {here}")
-    assert "offline" not in site.entry("deaf")["why"]
+    site.sh("n1", f"sundog group online lone --node {here}")
+    assert "offline" not in site.entry("lone")["why"]
     site.sh(here, "ipadm delete-addr net0/sdlan")
 
 

@@ -1,0 +1,53 @@
+"""A cluster whose coordinators end and begin while its hosts go on."""
+from functools import partial
+from pathlib import Path
+from typing import Iterator, List, Tuple
+
+from lab.shared_pool import service_state
+from lab.site import COORDINATOR, Site
+from sunlab.lab import Lab
+
+NET = 94
+
+
+class Served(Site):
+    """A cluster whose hosts must go on as the boots that they are."""
+
+    def begin(self) -> None:
+        self.start()
+        for node in self.nodes:
+            self.until(f"{node} has the group online", partial(self.owner, node), 60)
+        self.until("all vote", self.all_vote)
+        self.inits = dict(self.lab.init_pids())
+
+    def all_vote(self) -> bool:
+        return all(one["votes"] for one in self.control(self.nodes[0]).quorum()["holders"].values())
+
+    def has_ended(self, node: str) -> bool:
+        return service_state(self.lab, node, COORDINATOR) == "disabled"
+
+    def disabled(self, *nodes: str) -> None:
+        for node in nodes:
+            self.sh(node, f"svcadm disable {COORDINATOR}")
+        for node in nodes:
+            self.until(f"the coordinator of {node} has ended", partial(self.has_ended, node), 15)
+
+    def one_after_the_other(self) -> None:
+        """The owner last: it serves until then."""
+        last = self.owner(self.nodes[0]) or ""
+        for node in self.nodes:
+            if node != last:
+                self.disabled(node)
+                assert self.owner(last) == last
+        self.disabled(last)
+        assert self.lab.init_pids() == self.inits and self.running() == []
+
+    def running(self) -> List[str]:
+        return [node for node in self.nodes if f"10.{NET}.0.100" in self.sh(node, "ipadm show-addr")]
+
+
+def up(file: Path, nodes: Tuple[str, ...]) -> Iterator[Served]:
+    with Lab.up(file) as lab:
+        for node in nodes:
+            lab.wait_booted(node, 60)
+        yield Served(lab, nodes)

@@ -1,0 +1,70 @@
+"""The coordinators of two hosts are disabled, with each kind of third vote: no host that serves is reset."""
+import json
+from typing import Iterator
+
+import pytest
+
+from lab.site import COORDINATOR
+from lab.tasks.served import NET, Served, up
+from lab.witness_site import WitnessProcess, third_site
+
+pytestmark = [pytest.mark.lab, pytest.mark.timeout(240), pytest.mark.xdist_group("stopping-two")]
+
+DISK = "c0t5d0s6"
+QUORUM = {
+    "nothing": "",
+    "a disk": f"quorum: {{holders: {{disk1: {{type: disk, device: /dev/rdsk/{DISK}}}}}}}\n",
+    "a witness": f"quorum: {{holders: {{w1: {{type: witness, address: 10.{NET}.9.9}}}}}}\n"}
+
+
+@pytest.fixture(scope="module")
+def two(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Served]:
+    folder = tmp_path_factory.mktemp("two")
+    file = third_site(folder, "end2", NET, "")
+    plan = json.loads(file.read_text())
+    plan["disks"] = {DISK: {"size": "2M"}, "c0t1d0s0": {"size": "64M"}}
+    file.write_text(json.dumps(plan))
+    config = folder / "cluster.yaml"
+    config.write_text(config.read_text().replace("exec, start: /usr/bin/sleep 100000 &", "zpool, pool: tank"))
+    for site in up(file, ("n1", "n2")):
+        site.sh("n1", "zpool create tank c0t1d0s0 && zpool export tank")
+        witness = WitnessProcess(site.lab, folder, f"10.{NET}.9.9")
+        try:
+            witness.start()
+            yield site
+        finally:
+            witness.stop()
+
+
+@pytest.mark.parametrize("third", list(QUORUM))
+def test_two_hosts_and_the_third_vote(two: Served, third: str) -> None:
+    """Also where they have none: the last host then goes on by itself."""
+    for node in two.nodes:
+        two.sh(node, "rm -rf /var/sundog /var/run/sundog/incarnation")
+        two.sh(node, f"cd /etc/sundog && sed '/^quorum:/d' cluster.yaml > c && echo '{QUORUM[third]}' >> c && "
+                     "mv c cluster.yaml")
+    two.begin()
+    two.one_after_the_other()
+
+
+def test_a_coordinator_waits_for_a_group_that_somebody_uses_unless_it_is_enabled_again(two: Served) -> None:
+    two.begin()
+    owner = two.owner("n1") or ""
+    user = two.lab.popen(owner, ["/bin/sh", "-c", "cd /tank && exec sleep 1000"])
+    try:
+        two.sh(owner, f"svcadm disable {COORDINATOR}")
+        two.until("it says who", lambda: "/tank" in two.status(owner).get("host", {}).get("coordinator", ""))
+        ending = two.pid(owner)
+        two.sh(owner, f"svcadm enable {COORDINATOR}")
+        two.until("another goes on", lambda: (now := two.status(owner)).get("lease_s")
+                  and "/tank" not in now["host"].get("coordinator", "") and two.pid(owner) not in ("", ending))
+        assert two.owner(owner) == owner
+        two.sh(owner, f"svcadm disable {COORDINATOR}")
+        two.until("it waits again", lambda: "/tank" in two.status(owner).get("host", {}).get("coordinator", ""))
+    finally:
+        user.kill()
+        user.wait()
+    two.until("it has ended", lambda: two.has_ended(owner))
+    other = next(node for node in two.nodes if node != owner)
+    two.until("the other host has the group", lambda: two.owner(other) == other)
+    assert two.lab.init_pids() == two.inits
