@@ -23,15 +23,16 @@ FILES, ORDERS = "/opt/shop/store.py", "/files/orders"
 #: Where the client asks for a group: the last part of its address, and its port.
 PORTS = {"shop": (101, 80), "files": (102, 7000), "db": (103, 7001), "twin": (104, 0)}
 ZONE = "create -b\nset zonepath=/shop/web1\nset brand=sparse\nset autoboot=false\nset ip-type=shared\n"
-#: Asks the server a question, and says what it answers. A file makes it fail on one host.
+#: Asks the server, and says what it answers. A file makes it fail on one host. `socket` would double its cost.
 ASK = """#!/usr/bin/python3 -IS
-import os, socket, sys
-if os.path.exists("/var/tmp/refuse." + sys.argv[1]):
+import _socket, posix, sys
+if posix.access("/var/tmp/refuse." + sys.argv[1], posix.F_OK):
     print("connection refused")
     sys.exit(1)
-with socket.create_connection(("127.0.0.1", int(sys.argv[1]))) as server:
-    server.sendall(b"GET / HTTP/1.0\\r\\n\\r\\n")
-    print(server.makefile().readlines()[-1].strip())
+server = _socket.socket()
+server.connect(("127.0.0.1", int(sys.argv[1])))
+server.sendall(b"GET / HTTP/1.0\\r\\n\\r\\n")
+print(b"".join(iter(lambda: server.recv(1000), b"")).decode().splitlines()[-1])
 """
 
 

@@ -193,13 +193,14 @@ def test_a_zone_that_ends_boots_again_on_a_pool_that_fills_up_and_moves_when_tha
     booted = site.lab.init_pids()[here]
     forget_the_other_zone(site)
     site.serves("shop", here, 30)
-    site.sh(here, "dd if=/dev/zero of=/shop/room bs=1024k count=3")
+    site.sh(here, "zfs create shop/room && dd if=/dev/zero of=/shop/room/some bs=1024k count=3")
     site.lab.exec(here, ["sh", "-c", "dd if=/dev/zero of=/shop/all bs=1024k 2> /dev/null || :"], timeout=60)
     try:
         site.until("it is told", lambda: "full" in site.watch("shop", "data").get("warning", ""))
         # The lab's svc.startd ends, and its zone with it, if it cannot write a single block as it boots.
-        site.sh(here, "rm /shop/room && sync")
-        site.until("there is a little room", lambda: int(site.sh(here, "zfs get -Hp -o value available shop")) > 2**20)
+        site.sh(here, "zfs destroy shop/room")
+        site.until("there is a little room", lambda: int(site.sh(here, "zfs get -Hp -o value available shop")) > 2**20,
+                   60)
         boots_again_after("zoneadm -z web1 halt")
     finally:
         site.sh(here, "rm /shop/all")
