@@ -2,30 +2,38 @@
 import os
 from contextlib import contextmanager
 
+from lab.site import Site
 from sunlab.demo import shop
 from sunlab.lab import Lab
 
-MORE = """\
+MONITOR = """\
     monitors:
       orders: {type: http, url: "http://10.77.0.101:5432/", resource: server, every: 1s}
-alerts:
-  log: {type: syslog}
 """
+ALERT = "alerts:\n  log: {type: syslog}\n"
 
 
 @contextmanager
-def running(folder, timeout="3s"):
+def running(folder, timeout="3s", more=MONITOR + ALERT):
     """The default time-out lets the hosts live through a browser that takes all processors."""
     description, configuration = shop.lay_out(folder), folder / "cluster.yaml"
     description.write_text(description.read_text().replace("lab: demo", f"lab: ui{os.getpid()}"))
-    configuration.write_text(configuration.read_text().replace("timeout: 1s", f"timeout: {timeout}") + MORE)
+    configuration.write_text(configuration.read_text().replace("timeout: 1s", f"timeout: {timeout}") + more)
     with Lab.up(description) as lab:
         for node in shop.NODES:
             lab.wait_booted(node, 120)
         shop.make_pools(lab)
         shop.start_cluster(lab)
-        shop.wait_for("both groups online", lambda: len(shop.groups_online(lab, "n1")) == 2, 120)
+        for group in shop.ADDRESSES:
+            owner(lab, group)
         yield lab
+
+
+def owner(lab, group):
+    """Where it is online, once it is, as every host says."""
+    site = Site(lab, shop.NODES, group)
+    return site.until(f"{group} is online", lambda: len(said := set(map(site.owner, site.nodes))) == 1 and said.pop(),
+                      120)
 
 
 def sockets(lab):

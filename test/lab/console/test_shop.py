@@ -6,12 +6,14 @@ import pytest
 from playwright.sync_api import expect
 
 from lab.console import shop_site
+from lab.console.shop_site import owner
 from lab.console.window import PHONE, opened
 from sundog.cli.main import sundog
-from sunlab.demo.shop import NODES
+from sunlab.demo.shop import NODES, wait_for
 from unit.console.served import serve, until
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(300)]
+MONITOR = shop_site.MONITOR.replace("every: 1s", "every: 5s")
 VIEWS = ["", *(f"cluster/shop/{view}" for view in (
     "overview", "groups", "groups/db", "hosts", "monitors", "incidents", "events?severity=warning", "what-if?fail=n1",
     "operations", "configuration"))]
@@ -19,7 +21,7 @@ VIEWS = ["", *(f"cluster/shop/{view}" for view in (
 
 @pytest.fixture(scope="module")
 def lab(tmp_path_factory):
-    with shop_site.running(tmp_path_factory.mktemp("shop")) as up:
+    with shop_site.running(tmp_path_factory.mktemp("shop"), more=MONITOR) as up:
         yield up
 
 
@@ -35,11 +37,12 @@ def ask(console):
     return lambda op, **words: client.ask(op, **words).json
 
 
-def owner(ask, group):
-    def online():
-        entry = ask("status")["status"]["groups"][group]
-        return entry["state"] == "online" and entry["owner"]
-    return until(online)
+@pytest.fixture(scope="module")
+def alert(ask):
+    """No sooner than it is needed: with it every host starts a process for each thing that happens."""
+    now = ask("export")
+    assert ask("apply", source=now["source"] + shop_site.ALERT, files=now["files"])["ok"]
+    until(lambda: ask("export")["version"] > now["version"])
 
 
 def commands_are_understood(place):
@@ -65,8 +68,8 @@ def carry_out(window, name, within=None, **fields):
     window.confirm(name)
 
 
-def test_a_group_is_moved_by_the_keyboard_alone(window, ask):
-    page, source = window.page, owner(ask, "db")
+def test_a_group_is_moved_by_the_keyboard_alone(window, lab):
+    page, source = window.page, owner(lab, "db")
     target = [node for node in NODES if node != source][-1]
     for control in (window.main.get_by_role("link", name="shop"), window.chip(source, "db"), window.button("Move")):
         window.tab_to(control)
@@ -79,33 +82,33 @@ def test_a_group_is_moved_by_the_keyboard_alone(window, ask):
     window.tab_to(window.button("Move", window.dialog))
     page.keyboard.press("Enter")
     expect(page.get_by_label("Last action")).to_contain_text(f"db online {target}")
-    assert owner(ask, "db") == target
+    assert owner(lab, "db") == target
     expect(page.locator("details", has_text=f"What SMF says on {target}")).to_contain_text("State: online since")
     expect(window.main.locator(".bars").first).to_contain_text(re.compile(f"starts on {target}.*first answer.*orders"))
 
 
-def test_a_restart_brings_a_group_back_on_its_host(window, ask):
-    host, epoch = owner(ask, "db"), ask("status")["status"]["groups"]["db"]["epoch"]
+def test_a_restart_brings_a_group_back_on_its_host(window, ask, lab):
+    host, epoch = owner(lab, "db"), ask("status")["status"]["groups"]["db"]["epoch"]
     window.go("cluster/shop/groups/db")
     carry_out(window, "Restart")
-    assert owner(ask, "db") == host and ask("status")["status"]["groups"]["db"]["epoch"] > epoch
+    assert owner(lab, "db") == host and ask("status")["status"]["groups"]["db"]["epoch"] > epoch
 
 
-def test_maintenance_begins_and_ends_by_clicks(window, ask):
-    host = owner(ask, "db")
+def test_maintenance_begins_and_ends_by_clicks(window, ask, lab):
+    host = owner(lab, "db")
     for view, name, row in (("hosts", "Drain", host), ("monitors", "Freeze", None), ("operations", "Suspend", None),
                             ("operations", "Stretch time-outs", None)):
         window.go(f"cluster/shop/{view}")
         carry_out(window, name, row and window.row(row), Reason="it's <b>patch</b> day")
         window.go("cluster/shop/overview")
         expect(window.main.locator(".banner")).to_contain_text("it's <b>patch</b> day")
-        until(lambda: host not in (owner(ask, "db"), owner(ask, "web")))
+        wait_for(f"{host} is empty", lambda: host not in (owner(lab, "db"), owner(lab, "web")), 60)
         carry_out(window, "Resume")
         expect(window.main.locator(".banner")).to_have_count(0)
     assert ask("status")["status"]["maintenance"] == []
 
 
-def test_a_form_edit_is_applied_with_the_comments_and_another_persons_change(window, ask, lab):
+def test_a_form_edit_is_applied_with_the_comments_and_another_persons_change(window, ask, lab, alert):
     window.go("cluster/shop/configuration")
     window.unfold("groups.db", "groups.db.monitors")
     window.field("New type in groups.db.monitors").select_option("tcp")
@@ -130,27 +133,33 @@ def test_a_form_edit_is_applied_with_the_comments_and_another_persons_change(win
     both = theirs.replace("alerts:", "      port: {type: tcp, port: 5432}\nalerts:")
     until(lambda: lab.path("n3", "/etc/sundog/cluster.yaml").read_text() == both)
 
-    expect(window.button("Roll back")).to_have_count(2)
+    expect(window.button("Roll back")).to_have_count(before["version"] + 1)
     carry_out(window, "Roll back", window.row(str(before["version"])))
     expect(window.field("cluster.yaml")).to_have_value(before["source"])
 
 
-@pytest.mark.parametrize("options, heading", [
-    ({}, "All clusters"), ({"locale": "ja-JP", "color_scheme": "dark", "viewport": PHONE}, "すべてのクラスタ")],
-    ids=["english-light-desktop", "japanese-dark-phone"])
-def test_axe_finds_nothing_in_any_view(browser, console, options, heading):
-    with opened(browser, console, **options) as window:
-        expect(window.page.locator("h1")).to_have_text(heading)
-        findings = []
-        for view in VIEWS:
-            window.go(view)
-            expect(window.page.get_by_role("alert")).to_have_count(0)
-            commands_are_understood(window.main)
-            findings += window.findings()
-        assert findings == []
+def findings_in_all_views(window):
+    findings = []
+    for view in VIEWS:
+        window.go(view)
+        expect(window.page.get_by_role("alert")).to_have_count(0)
+        commands_are_understood(window.main)
+        findings += window.findings()
+    return findings
 
 
-def test_trials_show_their_results_and_pass_axe(window):
+def test_axe_finds_nothing_in_any_view(window, alert):
+    expect(window.page.locator("h1")).to_have_text("All clusters")
+    assert findings_in_all_views(window) == []
+
+
+def test_axe_finds_nothing_in_any_view_in_japanese_on_a_dark_phone(browser, console, alert):
+    with opened(browser, console, locale="ja-JP", color_scheme="dark", viewport=PHONE) as window:
+        expect(window.page.locator("h1")).to_have_text("すべてのクラスタ")
+        assert findings_in_all_views(window) == []
+
+
+def test_trials_show_their_results_and_pass_axe(window, alert):
     for view, name, fields, result in (
             ("monitors", "Test", {}, "good"), ("monitors", "Replay", {}, "Failures with these settings"),
             ("operations", "Test", {}, "Sent."), ("operations", "Preflight", {}, "active"),
@@ -166,8 +175,8 @@ def test_trials_show_their_results_and_pass_axe(window):
     expect(window.button("Stop the cluster", window.dialog)).to_be_disabled()
 
 
-def test_the_picture_follows_a_power_cut_to_where_the_forecast_said(window, ask, lab):
-    dead = owner(ask, "web")
+def test_the_picture_follows_a_power_cut_to_where_the_forecast_said(window, lab):
+    dead = owner(lab, "web")
     window.go("cluster/shop/what-if")
     window.field(dead).check()
     heir = window.row("web").get_by_role("cell").nth(1).inner_text()

@@ -8,6 +8,10 @@ from unit.console.served import PASSWORD, USER
 
 PATIENCE_MS = 60_000
 DESKTOP, PHONE = {"width": 1360, "height": 860}, {"width": 360, "height": 740}
+#: The pages of the address bar take half of an idle browser's time. The rest is of Playwright's list, which this hides.
+UNWANTED = ("WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "WebUIOmniboxFullPopup", "AimEnabled", "LensOverlay",
+            "AvoidUnnecessaryBeforeUnloadCheckSync", "DestroyProfileOnBrowserClose", "HttpsUpgrades", "MediaRouter",
+            "NetworkTimeServiceQuerying", "OptimizationHints", "PaintHolding", "PreconnectToSearch", "Translate")
 
 
 @contextmanager
@@ -17,7 +21,7 @@ def chromium():
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path="/usr/bin/chromium", args=[
             "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--disable-gpu",
-            "--ignore-certificate-errors"])
+            "--ignore-certificate-errors", f"--disable-features={','.join(UNWANTED)}"])
         try:
             yield browser
         finally:
