@@ -236,6 +236,10 @@ def test_a_zone_starts_again_when_somebody_took_its_pool_away_and_when_that_is_f
     try:
         assert "pool tank is full" in site.sh("n1", f"{METHOD} zpool probe pool=tank")
         both_ways(site, "n1", "zone", words)
+        # Whether it lives long without a free block is luck in the lab; attached it must be.
+        site.method("n1", start)
+        assert re.search(":web1:(running|installed|down|shutting_down):", site.sh("n1", "zoneadm list -cp"))
+        assert site.method("n1", stop) == 0
     finally:
         site.sh("n1", "rm /tank/full; sync")
     assert site.method("n1", f"zpool stop {pool}") == 0
