@@ -82,11 +82,17 @@ def test_a_lab_that_cannot_be_built_leaves_nothing(monkeypatch: pytest.MonkeyPat
     assert traces(facts["lab"]) == []
 
 
-def test_down_clears_up_after_a_supply_that_died() -> None:
-    lab = build("sd")
-    for pid in supplies(lab):
-        os.kill(pid, 9)
-    lab.down()
+def test_down_clears_up_after_a_supply_that_died_and_touches_no_lab_whose_name_begins_alike() -> None:
+    with build("sd") as lab:
+        for pid in supplies(lab):
+            os.kill(pid, 9)
+        longer = Places(f"{lab.spec.lab}-b").netns
+        network.run(["ip", "netns", "add", longer])
+        try:
+            lab.down()
+            assert longer in os.listdir("/run/netns")
+        finally:
+            network.run(["ip", "netns", "del", longer])
     assert traces(lab.spec.lab) == []
 
 
@@ -99,29 +105,3 @@ def test_two_labs_with_the_same_hosts_and_addresses_do_not_meet() -> None:
         assert {one.spec.lab, other.spec.lab} <= set(labs())
         with pytest.raises(LabError, match="exists already"):
             Lab.up({**plan("sa"), "lab": one.spec.lab})
-
-
-def test_the_command_answers_with_the_documented_statuses(tmp_path: Path) -> None:
-    sunlab = str(Path(__file__).parents[3] / "bin/sunlab")
-
-    def status(*words: str) -> int:
-        return subprocess.run([sunlab, *words], capture_output=True, stdin=subprocess.DEVNULL, check=False).returncode
-
-    (tmp_path / "wrong.yaml").write_text("lab: x\nnodes: {}\nnetworks: {}\npurple: 1\n")
-    assert status("up", str(tmp_path / "wrong.yaml")) == 2
-    assert status("--lab", "neverwas", "status") == 1
-    with build("st") as lab:
-        assert status("--lab", lab.spec.lab, "exec", "n1", "--", "sh", "-c", "exit 9") == 9
-        assert status("--lab", lab.spec.lab, "status", "--json") == 0
-        assert status("--lab", lab.spec.lab, "boot", "n1") == 1
-
-
-def test_down_touches_no_lab_whose_name_begins_alike() -> None:
-    with build("al") as one:
-        longer = f"{one.spec.lab}-b"
-        network.run(["ip", "netns", "add", Places(longer).netns])
-        try:
-            one.down()
-            assert Places(longer).netns in os.listdir("/run/netns")
-        finally:
-            network.run(["ip", "netns", "del", Places(longer).netns])

@@ -10,13 +10,19 @@ from sunlab.lab import Lab
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(170), pytest.mark.xdist_group("host-end")]
 
 NODES = ("n1", "n2", "n3")
-SERVE = "while :; do date +%s.%N >>/var/tmp/alive; sleep 0.02; done\n"
+SERVE = """import time
+while True:
+    with open("/var/tmp/alive", "a") as file:
+        file.write(f"{time.time()}\\n")
+    time.sleep(0.02)
+"""
 
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     folder: Path = tmp_path_factory.mktemp("end")
-    file = layout(folder, "end", 89, NODES, server="exec, start: /bin/sh /opt/serve &", files={"/opt/serve": SERVE})
+    file = layout(folder, "end", 89, NODES, server="exec, start: /usr/bin/python3 -IS /opt/serve &",
+                  files={"/opt/serve": SERVE})
     with Lab.up(file) as lab:
         for node in NODES:
             lab.wait_booted(node, 60)
@@ -31,6 +37,7 @@ def ended_in_time(site: Site, command: str) -> None:
     ask = next(node for node in NODES if node != old)
     site.until("all nodes are up", lambda: [one["state"] for one in site.status(ask).get("nodes", {}).values()]
                == ["up"] * len(NODES), 60)
+    site.until("it writes", lambda: site.sh(old, "head -1 /var/tmp/alive", check=False))
     for node in set(NODES) - {old}:
         site.sh(node, "rm -f /var/tmp/alive")
     before = site.lab.init_pids()[old]
@@ -39,6 +46,7 @@ def ended_in_time(site: Site, command: str) -> None:
     new = site.until("another node has the group", lambda: site.owner(ask) not in (None, old) and site.owner(ask), 60)
     site.until("the old one is another boot", lambda: site.lab.init_pids().get(old, before) != before, 30)
     site.lab.wait_booted(old)
+    site.until("the new one has written", lambda: site.sh(new, "head -1 /var/tmp/alive", check=False))
     last, first = float(site.sh(old, "tail -1 /var/tmp/alive")), float(site.sh(new, "head -1 /var/tmp/alive"))
     assert last < first, f"{old} wrote for {last - first:.1f} s beside {new}"
 

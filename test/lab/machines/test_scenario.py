@@ -1,15 +1,15 @@
-"""`sunlab run`, `draw` and `shell` with real labs."""
+"""`sunlab run`, `draw`, `shell` and the exit statuses, with real labs."""
 import json
 import os
 import subprocess
 from pathlib import Path
-from typing import Tuple
+from typing import Iterator, Tuple
 from xml.etree import ElementTree
 
 import pytest
 
 from lab.two_hosts import build
-from sunlab.lab import labs
+from sunlab.lab import Lab, labs
 
 pytestmark = [pytest.mark.lab]
 SUNLAB = str(Path(__file__).parents[3] / "bin/sunlab")
@@ -50,14 +50,28 @@ def test_a_failing_step_says_what_was_seen_and_takes_the_lab_down(tmp_path: Path
     assert lab not in labs()
 
 
-def test_draw_and_shell_show_the_node() -> None:
-    with build("dr") as lab:
-        name = lab.spec.lab
-        lab.kill("n2")
-        text = sunlab("--lab", name, "draw").stdout
-        assert "  |-- n1          net1  192.168.7.1/24" in text
-        assert "[n2]  off, illumos, hostid 18450002" in text
-        assert json.loads(sunlab("--lab", name, "draw", "--json").stdout)["zones"] == {"n1": []}
-        done = sunlab("--lab", name, "shell", "n1", said="hostname; exit 5\n")
-        assert (done.returncode, done.stdout) == (5, "n1\n")
-        assert "root@n1:" in done.stderr
+@pytest.fixture(scope="module")
+def lab() -> Iterator[Lab]:
+    with build("dr") as built:
+        yield built
+
+
+def test_the_command_answers_with_the_documented_statuses(lab: Lab, tmp_path: Path) -> None:
+    (tmp_path / "wrong.yaml").write_text("lab: x\nnodes: {}\nnetworks: {}\npurple: 1\n")
+    assert sunlab("up", str(tmp_path / "wrong.yaml")).returncode == 2
+    assert sunlab("--lab", "neverwas", "status").returncode == 1
+    assert sunlab("--lab", lab.spec.lab, "exec", "n1", "--", "sh", "-c", "exit 9").returncode == 9
+    assert sunlab("--lab", lab.spec.lab, "status", "--json").returncode == 0
+    assert sunlab("--lab", lab.spec.lab, "boot", "n1").returncode == 1
+
+
+def test_draw_and_shell_show_the_node(lab: Lab) -> None:
+    name = lab.spec.lab
+    lab.kill("n2")
+    text = sunlab("--lab", name, "draw").stdout
+    assert "  |-- n1          net1  192.168.7.1/24" in text
+    assert "[n2]  off, illumos, hostid 18450002" in text
+    assert json.loads(sunlab("--lab", name, "draw", "--json").stdout)["zones"] == {"n1": []}
+    done = sunlab("--lab", name, "shell", "n1", said="hostname; exit 5\n")
+    assert (done.returncode, done.stdout) == (5, "n1\n")
+    assert "root@n1:" in done.stderr

@@ -149,16 +149,18 @@ def test_the_client_belongs_to_the_host_not_to_the_service_that_mounts(lab: Lab)
         user.kill()
 
 
-@pytest.mark.parametrize(("command", "status", "said"), [
-    ("mount -F nfs nobody:/x /mnt", 33, "nfs mount: nobody: Unknown host\n"),
-    ("mount -F nfs filer:/export/none /mnt", 33, "nfs mount: filer:/export/none: Permission denied\n"),
-    (MOUNT, 33, "nfs mount: mount: /far: Device busy\n"),
-    ("mount -F nfs -o retrans=x filer:/export/db /mnt", 33, 'nfs mount: invalid option: "retrans=x"\n'),
-    ("mount -F nfs -o vers=4 filer:/export/db /mnt", 33,
+REFUSED = [
+    ("mount -F nfs nobody:/x /mnt", "nfs mount: nobody: Unknown host\n"),
+    ("mount -F nfs filer:/export/none /mnt", "nfs mount: filer:/export/none: Permission denied\n"),
+    (MOUNT, "nfs mount: mount: /far: Device busy\n"),
+    ("mount -F nfs -o retrans=x filer:/export/db /mnt", 'nfs mount: invalid option: "retrans=x"\n'),
+    ("mount -F nfs -o vers=4 filer:/export/db /mnt",
      "nfs mount: sunlab: version 4 is not modelled in this lab; 3 is\n"),
-    ("mount -F nfs /export/db /mnt", 33, "nfs mount: nfs file system; use [host:]path\n")])
-def test_what_cannot_be_mounted_is_said(lab: Lab, command: str, status: int, said: str) -> None:
-    assert sh(lab, "n1", command, status) == said
+    ("mount -F nfs /export/db /mnt", "nfs mount: nfs file system; use [host:]path\n")]
+
+
+def test_what_cannot_be_mounted_is_said(lab: Lab) -> None:
+    assert [(command, sh(lab, "n1", command, 33)) for command, _ in REFUSED] == REFUSED
 
 
 def test_a_mount_of_a_nas_that_is_off_is_tried_again(lab: Lab) -> None:
