@@ -28,9 +28,11 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Tuple[Path, 
     """A folder elsewhere, and the environment in it."""
     top = tmp_path_factory.mktemp("elsewhere")
     pip = [sys.executable, "-m", "pip", "-q", "--disable-pip-version-check"]
-    run(*pip, "wheel", "--no-deps", "-w", top, f"git+file://{TOP}", cwd=top)
     run(sys.executable, "-m", "venv", "--without-pip", top / "env", cwd=top)
-    run(*pip, "--python", top / "env/bin/python", "install", next(top.glob("sundog-*.whl")), cwd=top)
+    run(*pip, "--python", top / "env/bin/python", "install", "--no-compile", f"git+file://{TOP}", cwd=top)
+    # A lab's hosts cannot write there, and would compile these at each start. Most of the rest is never imported.
+    site = next(top.glob("env/lib/python3*/site-packages"))
+    run(top / "env/bin/python", "-m", "compileall", "-q", site / "yaml", site / "click", cwd=top)
     yield top, top / "env"
 
 
