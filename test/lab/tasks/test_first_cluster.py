@@ -113,7 +113,7 @@ def test_what_the_page_has_typed_makes_a_cluster_and_prints_what_it_says(lab: La
             # What a cluster says of itself becomes so.
             assert step.command.startswith("sundog status") and time.monotonic() < until, \
                 f"{step.host}# {step.command}\n{terminal.text}\n--- the page:\n{step.shown}"
-            time.sleep(0.2)
+            time.sleep(1)
         if step.host in waiting:
             continue
         for terminal in [waiting.pop(host) for host in list(waiting)]:
