@@ -19,13 +19,27 @@ import time
 import traceback
 from dataclasses import dataclass, field
 from datetime import datetime
+from functools import partial
 from pathlib import Path
 from typing import Any, Callable, Dict, List, Optional, Set, Tuple
 
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
 
-from lab.chaos_site import FAULTY, GROUPS, NODES, TIMEOUT_S, WRITTEN, begin, journal, kill_daemon, lay_out  # noqa: E402
+from lab.chaos_site import (  # noqa: E402
+    DAEMONS,
+    FAULTY,
+    GROUPS,
+    NODES,
+    TIMEOUT_S,
+    WRITTEN,
+    begin,
+    journal,
+    kill_daemon,
+    lay_out,
+    owners,
+)
+from lab.site import Site  # noqa: E402
 from sunlab import cgroups  # noqa: E402
 from sunlab.demo import shop  # noqa: E402
 from sunlab.lab import Lab, LabError  # noqa: E402
@@ -34,6 +48,8 @@ from sunlab.measure import answers  # noqa: E402
 CALM_WITHIN_S = 120.0                   # from the healing until every group is online, on a busy machine too
 _PAUSE_S = (0.2, 4.0)                   # between two faults
 _NETWORKS = ("public", "private")
+_CUTS = (("private", False), (None, False), (None, True))       # which network, or both; one way only?
+_DISK_FAULTS = ("hang", "slow 100")
 
 
 @dataclass
@@ -71,15 +87,29 @@ class Storm:
         self.busy: Set[str] = set()     # nodes that are off or frozen
 
     def blow(self, seconds: float) -> None:
+        """The first storm of a run begins with one fault of every kind, however long that takes."""
         end = time.monotonic() + seconds
-        kinds = (self.kill, self.freeze, self.cut, self.cut, self.disk, self.daemon)
-        while time.monotonic() < end:
-            self.dice.choice(kinds)()
-            until = min(end, time.monotonic() + self.dice.uniform(*_PAUSE_S))
+        owed = [] if self.count else self.every_kind()
+        kinds = (self.kill, self.freeze, self.any_cut, self.any_cut, self.disk, self.daemon)
+        while owed or time.monotonic() < end:
+            before = sum(self.count.values())
+            (owed[-1] if owed else self.dice.choice(kinds))()
+            if owed and sum(self.count.values()) > before:
+                owed.pop()
+            until = time.monotonic() + self.dice.uniform(*_PAUSE_S)
+            if not owed:
+                until = min(until, max(end, time.monotonic() + 1.0))
             while time.monotonic() < until:
                 self.undo(time.monotonic())
                 time.sleep(0.02)
         self.undo(float("inf"))
+
+    def every_kind(self) -> List[Callable[[], None]]:
+        kinds = [self.kill, self.freeze, *(partial(self.cut, *kind) for kind in _CUTS),
+                 *(partial(self.disk, fault) for fault in _DISK_FAULTS),
+                 *(partial(self.daemon, name) for name in DAEMONS)]
+        self.dice.shuffle(kinds)
+        return kinds
 
     def undo(self, now: float) -> None:
         for one in [one for one in self.due if one[0] <= now]:
@@ -126,26 +156,28 @@ class Storm:
         if node in self.lab.init_pids():
             self.lab.thaw(node)
 
-    def cut(self) -> None:
-        node, network = self.dice.choice(NODES), self.dice.choice((None, *_NETWORKS))
+    def any_cut(self) -> None:
+        self.cut(self.dice.choice((None, *_NETWORKS)), self.dice.random() < 0.4)
+
+    def cut(self, network: Optional[str], one_way: bool) -> None:
+        node = self.dice.choice(NODES)
         peer = self.dice.choice((None, *(one for one in NODES if one != node)))
-        one_way = self.dice.random() < 0.4
         self.lab.cut(node, network, peer, one_way)
         way = "one way" if one_way else "both ways"
         self.later(f"cut {node} from {peer or 'all'} on {network or 'both networks'} {way}", 0.3, 8.0, self.lab.heal)
 
-    def disk(self) -> None:
+    def disk(self, fault: str = "") -> None:
         node, disk = self.victim(), self.dice.choice(FAULTY)
         if node is not None:
-            fault = self.dice.choice(("hang", "slow 100"))
+            fault = fault or self.dice.choice(_DISK_FAULTS)
             self.lab.disk(node, disk, fault)
             self.later(f"disk {disk} of {node}: {fault}", 0.5, 8.0, lambda: self.mend(node, disk))
 
     def mend(self, node: str, disk: str) -> None:
         self.lab.disk(node, disk, "ok")
 
-    def daemon(self) -> None:
-        node, name = self.victim(), self.dice.choice(("sundogd", "sundogd", "failfast"))
+    def daemon(self, name: str = "") -> None:
+        node, name = self.victim(), name or self.dice.choice(("sundogd", "sundogd", "failfast"))
         if node is not None and kill_daemon(self.lab, node, name):
             self.later(f"daemon {name} of {node} killed", 0.0, 0.0, lambda: None)
 
@@ -225,10 +257,7 @@ class Chaos:
         return {}
 
     def seen(self, node: str) -> Dict[str, Any]:
-        try:
-            return shop.status(self.lab, node)
-        except (LabError, subprocess.TimeoutExpired):
-            return {}
+        return Site(self.lab, NODES).status(node)
 
     def all_online(self) -> bool:
         """By every node's ledger, and with every node in the cluster."""
@@ -270,7 +299,7 @@ class Chaos:
             return                      # said already: what cannot be read is not counted as lost
         heard = answers.read(self.polls)
         for group in WRITTEN:
-            owner = shop.groups_online(self.lab, "n1")[group.name]
+            owner = owners(self.lab, "n1")[group.name]
             safe = answers.acknowledged(heard, group.name)
             lost = sorted(safe - set(shop.stored(self.lab, owner, group.name)))
             report.acknowledged += len(safe)

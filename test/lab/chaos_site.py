@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Dict, FrozenSet, List
 
+from lab.site import Site
 from sunlab.demo import shop
 from sunlab.lab import Lab
 
@@ -103,10 +104,16 @@ def begin(lab: Lab) -> None:
         lab.wait_booted(node, 120)
     shop.make_pools(lab)
     shop.start_cluster(lab)
-    shop.wait_for("all groups online", lambda: set(shop.groups_online(lab, "n3")) == {one.name for one in GROUPS}, 120)
+    shop.wait_for("all groups online", lambda: set(owners(lab, "n3")) == {one.name for one in GROUPS}, 120)
     unseen = [f"{name} of {node}" for node in NODES for name, module in DAEMONS.items() if not pids(lab, node, module)]
     if unseen:
         raise shop.DemoFailed(f"no process is found of {', '.join(unseen)}")
+
+
+def owners(lab: Lab, ask: str) -> Dict[str, str]:
+    """Group -> owner, of those that are online."""
+    groups = Site(lab, NODES).status(ask).get("groups", {})
+    return {name: group["owner"] for name, group in groups.items() if group["state"] == "online"}
 
 
 def journal(lab: Lab, node: str) -> List[Dict[str, Any]]:

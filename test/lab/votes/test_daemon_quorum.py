@@ -1,12 +1,14 @@
-"""Two hosts and a shared raw partition as the third vote; and a host that is paused and wakes up after its lease."""
+"""Two hosts and a shared raw partition as the third vote: a host that wakes up after its lease, and other keys.
+
+What the death of either and a cut between them do is in test_fault_matrix.py.
+"""
 import time
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 
-from lab.site import COORDINATOR, Site, layout
-from sunlab.lab import Lab
+from lab.kept import Keeper, Kept
+from lab.site import COORDINATOR, layout
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(180)]
 
@@ -17,41 +19,20 @@ QUORUM = """quorum:
 """
 
 
+def laid_out(folder: Path) -> Path:
+    return layout(folder, "pair", 82, NODES, quorum=QUORUM, disks={"c0t5d0s6": {"size": "8M"}})
+
+
 @pytest.fixture
-def site(tmp_path: Path) -> Iterator[Site]:
-    with Lab.up(layout(tmp_path, "pair", 82, NODES, quorum=QUORUM, disks={"c0t5d0s6": {"size": "8M"}})) as lab:
-        for node in NODES:
-            lab.wait_booted(node, 60)
-        site = Site(lab, NODES)
-        site.start()
-        site.until("the group is online on n1", lambda: site.owner("n2") == "n1")
-        yield site
+def site(keeper: Keeper) -> Kept:
+    return keeper.site(laid_out, Kept)
 
 
-def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_shared_partition(site: Site) -> None:
-    site.take_over("n1", by="n2")
-    site.take_over("n2", by="n1")
-
-
-def test_a_host_cut_off_from_its_peer_and_without_the_majority_stops_before_the_other_starts(site: Site) -> None:
-    booted = site.sh("n1", "cat /var/run/sundog/boot_id")
-    site.lab.cut("n1")
-    owner = site.until("one host carries on", lambda: next(
-        (node for node in NODES if site.owner(node) == node and site.status(node).get("lease_s")), None))
-    site.lab.heal()
-    other = next(node for node in NODES if node != owner)
-    site.until("the other is back clean", lambda: site.owner(other) == owner)
-    assert "10.82.0.100" not in site.sh(other, "ipadm show-addr")
-    if owner == "n2":
-        assert site.sh("n1", "cat /var/run/sundog/boot_id") != booted
-
-
-def test_a_paused_host_is_reset_when_it_wakes_up_after_its_lease(site: Site) -> None:
-    booted = site.sh("n1", "cat /var/run/sundog/boot_id")
+def test_a_paused_host_is_reset_when_it_wakes_up_after_its_lease(site: Kept) -> None:
     site.lab.freeze("n1")
     site.until("the group is online on n2", lambda: site.owner("n2") == "n2")
     site.lab.thaw("n1")
-    site.until("n1 was reset", lambda: site.sh("n1", "cat /var/run/sundog/boot_id", check=False) not in ("", booted))
+    site.until("n1 was reset", lambda: site.was_reset("n1"))
     site.lab.wait_booted("n1", 60)
     site.until("n1 is back clean", lambda: site.owner("n1") == "n2")
     assert "10.82.0.100" not in site.sh("n1", "ipadm show-addr")
@@ -63,12 +44,11 @@ AS_NEW = "rm -rf /var/sundog/* /var/run/sundog/incarnation"
 
 @pytest.mark.timeout(360)
 @pytest.mark.parametrize("begun", ["true", AS_NEW], ids=["knows-the-ledger", "installed-anew"])
-def test_a_host_with_another_key_gets_no_vote_of_the_partition_and_the_other_goes_on(site: Site, begun: str) -> None:
+def test_a_host_with_another_key_gets_no_vote_of_the_partition_and_the_other_goes_on(site: Kept, begun: str) -> None:
     """Else the partition would be the second vote of either, and both would have the majority."""
     site.sh("n2", f"svcadm disable -s {COORDINATOR}; {ANOTHER_KEY}; {begun}; svcadm enable {COORDINATOR}")
-    told = site.until("the partition refuses n2", lambda: [
-        line for line in site.sh("n2", "sundog log --local -n 50", check=False).splitlines()
-        if "HOLDER-REFUSED" in line])[-1]
+    site.until("the partition refuses n2", lambda: site.said("HOLDER-REFUSED", "n2"))
+    told = [line for line in site.sh("n2", "sundog log --local -n 50").splitlines() if "HOLDER-REFUSED" in line][-1]
     assert "another key" in told and "same key_file" in told and "sundog quorum init-disk" in told
     stays_out(site, "n2")
     assert site.owner("n1") == "n1" and site.status("n1")["lease_s"]
@@ -82,23 +62,23 @@ def test_a_host_with_another_key_gets_no_vote_of_the_partition_and_the_other_goe
     site.until("n2 is in the cluster", lambda: site.owner("n2") == "n1" and site.status("n2").get("lease_s"))
 
 
-def test_the_key_is_changed_while_all_coordinators_are_disabled(site: Site) -> None:
+def test_the_key_is_changed_while_all_coordinators_are_disabled(site: Kept) -> None:
     for node in NODES:
         site.sh(node, f"svcadm disable -s {COORDINATOR}; yes new | head -c 32 | base64 > /etc/sundog/key")
     # The votes of another key are watched before they are given up.
     site.lab.exec("n2", ["sundog", "quorum", "init-disk", "/dev/rdsk/c0t5d0s6", "--force", "sundog"], timeout=60)
     site.start()
     site.until("the group is online again", lambda: site.owner("n1") and site.owner("n1") == site.owner("n2"))
-    site.until("the partition votes again", lambda: "disk1 disk answers" in " ".join(site.sh(
-        "n1", "sundog quorum status | awk '{print $1, $2, $NF}'", check=False).split()))
+    site.until("the partition votes again", lambda: site.holder("n1", "disk1").get("state") == "answers")
+    assert "disk1 disk answers" in site.sh("n1", "sundog quorum status | awk '{print $1, $2, $NF}'")
 
 
-def stays_out(site: Site, node: str) -> None:
+def stays_out(site: Kept, node: str) -> None:
     """For three timeouts it neither leads nor has a lease, and nothing runs there."""
     until, answers = time.monotonic() + 9, 0
     while time.monotonic() < until or answers < 3:
         status = site.status(node)
         answers += bool(status)
         assert not status.get("leader") and not status.get("lease_s"), site.told(node)
-        assert "10.82.0.100" not in site.sh(node, "ipadm show-addr"), site.told(node)
+        assert not site.has_address(node), site.told(node)
         time.sleep(0.2)

@@ -5,12 +5,13 @@ Once with no more than that, and once with a serial line, heartbeats on the part
 import json
 import time
 from pathlib import Path
-from typing import Callable, Dict, Iterator, List, Optional, Tuple
+from typing import Callable, Dict, List, Optional, Tuple
 
 import pytest
 import yaml
 
-from lab.site import Site, layout
+from lab.kept import Keeper, Kept
+from lab.site import layout
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]
@@ -22,36 +23,13 @@ TIMEOUT_S = 3.0
 QUORUM = f"quorum:\n  holders: {{disk1: {{type: disk, device: /dev/rdsk/{DISK}}}}}\n"
 
 
-@pytest.fixture(scope="module")
-def plain(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
-    disks = {DISK: {"size": "8M", "faults": True}}
-    with Lab.up(layout(tmp_path_factory.mktemp("plain"), "mx", 86, NODES, quorum=QUORUM, disks=disks)) as lab:
-        for node in NODES:
-            lab.wait_booted(node, 60)
-        site = Site(lab, NODES)
-        site.start()
-        yield site
+def plain(folder: Path) -> Path:
+    return layout(folder, "mx", 86, NODES, quorum=QUORUM, disks={DISK: {"size": "8M", "faults": True}})
 
 
 @pytest.fixture
-def site(plain: Site) -> Site:
-    """Whatever broke is mended: both hosts in the cluster, all three votes there, and the group on n1."""
-    plain.lab.heal()
-    for node in NODES:
-        plain.lab.disk(node, DISK, "ok")
-        if node not in plain.lab.init_pids():
-            plain.lab.boot(node)
-        plain.lab.wait_booted(node, 60)
-    at_home(plain)
-    plain.until("all vote", lambda: plain.sh("n1", "sundog quorum status", check=False).count(" answers\n") == 3, 60.0)
-    return plain
-
-
-def at_home(site: Site) -> None:
-    """Wait until both are in the cluster; bring the group to n1."""
-    site.until("both have a lease", lambda: all(site.status(node).get("lease_s") for node in NODES), 60.0)
-    if site.until("the group is online", lambda: site.owner("n2"), 60.0) != "n1":
-        site.bring("n1", "n2", 60.0)
+def site(keeper: Keeper) -> Kept:
+    return keeper.site(plain, Kept)
 
 
 def disk_of_both(lab: Lab, fault: str = "fail") -> None:
@@ -59,57 +37,77 @@ def disk_of_both(lab: Lab, fault: str = "fail") -> None:
         lab.disk(node, DISK, fault)
 
 
-#: Name -> what breaks. A fault concerns the owner, n1, or what both share.
-FAULTS: Dict[str, Callable[[Lab], None]] = {
-    "owner": lambda lab: lab.kill("n1"),
+#: Name -> what breaks; no owner needs to feel it. A fault concerns the owner, n1, or what both share.
+HARMLESS: Dict[str, Callable[[Lab], None]] = {
     "other node": lambda lab: lab.kill("n2"),
     "private LAN": lambda lab: lab.cut("n1", "private"),
     "public LAN": lambda lab: lab.cut("n1", "public"),
-    "both LANs": lambda lab: lab.cut("n1"),
     "disk of the owner": lambda lab: lab.disk("n1", DISK, "fail"),
     "hanging disk of the owner": lambda lab: lab.disk("n1", DISK, "hang"),
     "disk of both": disk_of_both,
 }
-#: Faults that no owner needs to feel.
-HARMLESS = ("other node", "private LAN", "public LAN", "disk of the owner", "hanging disk of the owner", "disk of both")
 
 
-def holders(site: Site) -> List[str]:
+def holders(site: Kept) -> List[str]:
     """The nodes whose kernel has the group's address."""
-    return [node for node in NODES
-            if node in site.lab.init_pids() and ADDRESS in site.sh(node, "ipadm show-addr", check=False)]
+    return [node for node in NODES if site.has_address(node)]
 
 
-def carrier(site: Site) -> Optional[str]:
+def carrier(site: Kept) -> Optional[str]:
     """The node that has a lease and the group online, by its own ledger."""
     return next((node for node in NODES if node in site.lab.init_pids() and site.owner(node) == node
                  and site.status(node).get("lease_s")), None)
 
 
-def carried(site: Site) -> str:
+def carried(site: Kept) -> str:
     return str(site.until("exactly one host has the group, and a lease",
                           lambda: carrier(site) if holders(site) == [carrier(site)] else None, 60.0))
 
 
-def epoch(site: Site, ask: str = "n1") -> int:
+def epoch(site: Kept, ask: str = "n1") -> int:
     return int(site.status(ask)["groups"]["tcp"]["epoch"])
 
 
-def stays_online(site: Site, ask: str, before: int) -> None:
+def stays_online(site: Kept, ask: str, before: int) -> None:
     time.sleep(2 * TIMEOUT_S)               # nothing is to happen, so nothing can be awaited
     assert (carried(site), epoch(site, ask)) == ("n1", before)
 
 
-@pytest.mark.parametrize("fault", FAULTS)
-def test_a_single_fault_leaves_the_group_online_on_exactly_one_host(site: Site, fault: str) -> None:
-    before = epoch(site)
-    FAULTS[fault](site.lab)
-    if fault in HARMLESS:
-        stays_online(site, "n1", before)
-        return
-    # Whoever is cut off, or dead, has no lease any more; the other may well be the owner already.
+def felt(site: Kept) -> None:
+    """Whoever is cut off, or dead, has no lease any more; the other may well be the owner already."""
     site.until("the fault is felt", lambda: sum(bool(site.status(node).get("lease_s")) for node in NODES) == 1)
-    assert carried(site) == "n2" or fault != "owner"
+
+
+@pytest.mark.parametrize("fault", HARMLESS)
+def test_a_single_fault_leaves_the_group_online_on_exactly_one_host(site: Kept, fault: str) -> None:
+    before = epoch(site)
+    try:
+        HARMLESS[fault](site.lab)
+        stays_online(site, "n1", before)
+    finally:
+        disk_of_both(site.lab, "ok")
+
+
+def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_shared_partition(site: Kept) -> None:
+    for dead, alive in (NODES, NODES[::-1]):
+        site.lab.kill(dead)
+        felt(site)
+        assert carried(site) == alive
+        site.lab.boot(dead)
+        site.until("the dead host is back", lambda dead=dead, alive=alive: site.owner(dead) == alive
+                   and site.status(alive)["nodes"][dead]["state"] == "up" and site.status(dead).get("lease_s"), 90)
+        assert holders(site) == [alive]
+
+
+def test_a_host_cut_off_from_its_peer_and_without_the_majority_stops_before_the_other_starts(site: Kept) -> None:
+    site.lab.cut("n1")
+    felt(site)
+    owner = carried(site)
+    site.lab.heal()
+    other = next(node for node in NODES if node != owner)
+    site.until("the other is back clean", lambda: site.owner(other) == owner, 60)
+    assert ADDRESS not in site.sh(other, "ipadm show-addr")
+    assert owner == "n1" or site.was_reset("n1")
 
 
 # ---- with everything that two hosts can have
@@ -140,24 +138,11 @@ def equipped(folder: Path) -> Path:
     return file
 
 
-@pytest.fixture(scope="module")
-def rich(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
-    with Lab.up(equipped(tmp_path_factory.mktemp("equipped"))) as lab:
-        for node in NODES:
-            lab.wait_booted(node, 60)
-        site = Site(lab, NODES)
-        site.start()
-        yield site
-
-
 @pytest.fixture
-def whole(rich: Site) -> Site:
-    """All is well, and the group on n1."""
-    at_home(rich)
-    rich.until("every link is up", lambda: all(
-        words[3] == "up" for words in map(str.split, rich.sh("n2", "sundog link list", check=False).splitlines()[1:])
-        if len(words) > 3 and words[0] in NODES), 60.0)
-    return rich
+def whole(keeper: Keeper) -> Kept:
+    site = keeper.site(equipped, Kept)
+    site.until("every link is up", lambda: set(site.links("n2").values()) == {"up"}, 60.0)
+    return site
 
 
 #: Name -> what breaks, and how it is mended.
@@ -174,22 +159,20 @@ EQUIPPED: Dict[str, Tuple[Callable[[Lab], None], Callable[[Lab], None]]] = {
 
 
 @pytest.mark.parametrize("fault", EQUIPPED)
-def test_with_every_path_no_single_one_of_them_is_missed(whole: Site, fault: str) -> None:
+def test_with_every_path_no_single_one_of_them_is_missed(whole: Kept, fault: str) -> None:
     breaks, mends = EQUIPPED[fault]
-    before, boots = epoch(whole), [whole.sh(node, "cat /var/run/sundog/boot_id") for node in NODES]
+    before = epoch(whole)
     breaks(whole.lab)
     try:
         stays_online(whole, "n1", before)
-        assert [whole.sh(node, "cat /var/run/sundog/boot_id") for node in NODES] == boots
+        assert whole.lab.init_pids() == whole.inits
     finally:
         mends(whole.lab)
 
 
 @pytest.mark.parametrize("dead, alive", [("n2", "n1"), ("n1", "n2")])
-def test_with_every_path_the_power_of_either_is_cut(whole: Site, dead: str, alive: str) -> None:
+def test_with_every_path_the_power_of_either_is_cut(whole: Kept, dead: str, alive: str) -> None:
     before = epoch(whole)
     whole.lab.kill(dead)
     whole.until(f"{alive} alone has the group", lambda: whole.owner(alive) == alive and holders(whole) == [alive], 60.0)
     assert epoch(whole, alive) == before + (dead == "n1")
-    if dead not in whole.lab.init_pids():   # an owner is fenced, and that switches it on again
-        whole.lab.boot(dead)

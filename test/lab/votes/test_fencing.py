@@ -1,22 +1,24 @@
 """Nodes are switched off by real controllers: ipmitool, Redfish, a ClusterLabs agent and an operator's word."""
 import json
 from pathlib import Path
-from typing import Any, Dict, Iterator, List
+from subprocess import PIPE
+from typing import Any, Dict, List
 
 import pytest
 import yaml
 
+from lab.kept import PATIENCE_S, Keeper, Kept
 from lab.manual import commands
-from lab.site import COORDINATOR, FAILFAST, Site, layout
-from sunlab.lab import Lab
+from lab.site import COORDINATOR, FAILFAST, layout
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900), pytest.mark.xdist_group("fencing")]
 
 NODES = ("n1", "n2", "n3")
 NET = 87
-#: Seconds; a busy machine boots three nodes slowly.
-PATIENCE_S = 180.0
 PASSWORD = "/etc/sundog/bmc"
+INTERFACES = ("net0", "net1", "net2")
+#: Takes connections and says nothing, until its input ends.
+MUTE = "import socket, sys; door = socket.create_server(('', 8443)); print(flush=True); sys.stdin.read()"
 
 
 def bmc(node: str) -> str:
@@ -38,11 +40,17 @@ def agent(node: str) -> Dict[str, Any]:
     return {"type": "agent", "agent": "fence_ipmilan", "options": options, "password_file": PASSWORD, "timeout": "30s"}
 
 
-MANUAL = {"type": "manual"}
+def manual(_: str) -> Dict[str, Any]:
+    return {"type": "manual"}
 
 
-def fenced(folder: Path, levels: Dict[str, List[Dict[str, Any]]], second: bool = False) -> Path:
-    """A lab of three nodes with controllers on a network of their own, and these levels; perhaps a second group."""
+def each(*levels: Any) -> Dict[str, List[Dict[str, Any]]]:
+    """The section `fence`: these levels for every node."""
+    return {node: [level(node) for level in levels] for node in NODES}
+
+
+def fenced(folder: Path) -> Path:
+    """A lab of three nodes with controllers on a network of their own, and a second group."""
     file = layout(folder, "fen", NET, NODES)
     lab = json.loads(file.read_text())
     lab["networks"]["admin"] = {"subnet": f"172.31.{NET}.0/24"}
@@ -53,75 +61,98 @@ def fenced(folder: Path, levels: Dict[str, List[Dict[str, Any]]], second: bool =
     lab["files"][PASSWORD] = {"from": "bmc", "mode": "0600"}
     file.write_text(json.dumps(lab))
     cluster = yaml.safe_load((folder / "cluster.yaml").read_text())
-    cluster["fence"] = levels
-    if second:
-        cluster["groups"]["other"] = {"nodes": ["n2", "n3"], "resources": {
-            "server": {"type": "exec", "start": "/usr/bin/sleep 100000 &"}}}
+    cluster["fence"] = each(ipmi, manual)
+    cluster["groups"]["other"] = {"nodes": ["n2", "n3"], "resources": {
+        "server": {"type": "exec", "start": "/usr/bin/sleep 100000 &"}}}
     # JSON is YAML too.
     (folder / "cluster.yaml").write_text(json.dumps(cluster))
     return file
 
 
 @pytest.fixture
-def make(tmp_path: Path) -> Iterator[Any]:
-    labs: List[Lab] = []
-
-    def up(levels: Dict[str, List[Dict[str, Any]]], second: bool = False) -> Site:
-        lab = Lab.up(fenced(tmp_path, levels, second))
-        labs.append(lab)
-        for node in NODES:
-            lab.wait_booted(node, PATIENCE_S)
-        site = Site(lab, NODES)
-        site.start_led_by_others("n1", PATIENCE_S)
-        site.bring("n1", "n2", PATIENCE_S)
-        return site
-
-    try:
-        yield up
-    finally:
-        for lab in labs:
-            lab.down()
+def site(keeper: Keeper) -> Kept:
+    return keeper.site(fenced, Kept)
 
 
-def said(site: Site, code: str) -> List[str]:
-    """What the journals of n2 and n3 have under a code."""
-    found = []
-    for node in ("n2", "n3"):
-        lines = [json.loads(line) for line in site.sh(node, "cat /var/sundog/journal", check=False).splitlines()]
-        found += [line["text"] for line in lines if line["code"] == code]
-    return found
-
-
-def group(site: Site, name: str) -> Dict[str, Any]:
+def group(site: Kept, name: str) -> Dict[str, Any]:
     """What n2 knows of a group; nothing while it does not answer."""
     return dict(site.status("n2").get("groups", {}).get(name, {}))
 
 
-@pytest.mark.parametrize("level", [ipmi, redfish, agent], ids=["ipmi", "redfish", "agent"])
-def test_a_node_that_hangs_is_switched_off_by_its_peer_and_its_groups_come_up(make: Any, level: Any) -> None:
-    site = make({node: [level(node), MANUAL] for node in NODES})
-    first = site.lab.init_pids()["n1"]
-    tested = json.loads(site.sh("n2", "sundog fence test n1 --json"))
-    assert [one["state"] for one in tested["n1"]] == ["on", "operator"]
+def goes_elsewhere(site: Kept) -> None:
+    site.until("the group is online elsewhere", lambda: site.owner("n2") in ("n2", "n3"), PATIENCE_S)
+
+
+def is_switched_off_and_on(site: Kept) -> None:
+    goes_elsewhere(site)
+    assert site.lab.init_pids().get("n1") != site.inits["n1"]
+    assert ["says so" in text for text in site.said("FENCED", "n2", "n3")] == [True]
+    site.until("n1 is on again", lambda: site.was_reset("n1"), PATIENCE_S)
+
+
+def states(site: Kept) -> List[str]:
+    return [one["state"] for one in json.loads(site.sh("n2", "sundog fence test n1 --json"))["n1"]]
+
+
+def test_a_password_file_that_others_can_read_is_not_used_and_syslog_says_so(site: Kept) -> None:
+    site.configure(fence=each(ipmi, manual))
+    site.sh("n2", f"chmod 644 {PASSWORD}")
+    assert f"chmod 600 {PASSWORD}" in site.sh("n2", "sundog fence test n1; true")
+    told = r"grep 'sundog: \[ID 702911 daemon\.warning\] FENCE-UNREACHABLE .*chmod 600' /var/adm/messages"
+    site.until("syslog has it", lambda: site.sh("n2", told, check=False))
+    assert f"chmod 600 {PASSWORD}" in site.sh("n2", "sundog check /etc/sundog/cluster.yaml --here; true")
+    site.sh("n2", f"chmod 600 {PASSWORD}")
+    assert states(site) == ["on", "operator"]
+
+
+@pytest.mark.parametrize("level", [redfish, agent], ids=["redfish", "agent"])
+def test_a_node_that_hangs_is_switched_off_by_its_peer_and_its_groups_come_up(site: Kept, level: Any) -> None:
+    site.configure(fence=each(level, manual))
+    assert states(site) == ["on", "operator"]
     # Paused, it cannot reset itself: only its controller can end it.
     site.lab.freeze("n1")
-    site.until("the group is online elsewhere", lambda: site.owner("n2") in ("n2", "n3"), PATIENCE_S)
-    assert len(said(site, "FENCED")) == 1 and "says so" in said(site, "FENCED")[0]
-    site.until("n1 is on again", lambda: site.lab.init_pids().get("n1", first) != first, PATIENCE_S)
+    is_switched_off_and_on(site)
 
 
-def test_a_node_without_networks_is_off_before_its_groups_start(make: Any) -> None:
-    site = make({node: [ipmi(node)] for node in NODES})
-    first = site.lab.init_pids()["n1"]
-    for interface in ("net0", "net1", "net2"):
+def test_a_controller_that_hangs_delays_nobody_else_and_then_ipmi_switches_off_the_node_that_hangs(site: Kept) -> None:
+    """n1's controller takes connections and says nothing; the group of a hanging n1 waits, others move meanwhile."""
+    hangs = {**redfish("n1"), "address": f"172.31.{NET}.103", "port": 8443, "timeout": "5m"}
+    site.configure(fence={**each(ipmi), "n1": [hangs, ipmi("n1")]})
+    with site.lab.popen("n3", ["/usr/bin/python3", "-IS", "-c", MUTE], stdin=PIPE, stdout=PIPE) as mute:
+        assert mute.stdout is not None and mute.stdout.readline()
+        site.until("the other group is online", lambda: group(site, "other").get("state") == "online", PATIENCE_S)
+        site.lab.freeze("n1")
+        site.until("its fencing has begun", lambda: site.said("FENCING", "n2", "n3"), PATIENCE_S)
+        before = group(site, "other")["owner"]
+        for _ in range(3):
+            site.sh("n3", "sundog group move other")
+        assert group(site, "other")["owner"] != before
+        assert site.status("n2")["lease_s"] and site.status("n3")["lease_s"]
+        assert group(site, "tcp")["owner"] == "n1" and not site.said("FENCED")
+    is_switched_off_and_on(site)
+
+
+def test_a_node_without_networks_is_off_before_its_groups_start(site: Kept) -> None:
+    site.configure(fence=each(ipmi))
+    for interface in INTERFACES:
         site.lab.unplug("n1", interface)
-    site.until("the group is online elsewhere", lambda: site.owner("n2") in ("n2", "n3"), PATIENCE_S)
-    assert site.lab.init_pids().get("n1") != first
-    assert len(said(site, "FENCED")) == 1
+    is_switched_off_and_on(site)
+    for interface in INTERFACES:
+        site.lab.plug("n1", interface)
 
 
-def test_without_its_plug_a_node_holds_its_groups_until_an_operator_confirms(make: Any) -> None:
-    site = make({node: [ipmi(node), MANUAL] for node in NODES}, second=True)
+def test_an_operator_switches_a_node_off(site: Kept) -> None:
+    site.configure(fence=each(lambda node: {**ipmi(node), "after": "stay-off"}))
+    site.led_by_others()
+    assert "is being fenced" in site.sh("n3", "sundog fence n1 --yes")
+    goes_elsewhere(site)
+    assert "n1" not in site.lab.init_pids()
+    assert site.state("n2", COORDINATOR) == site.state("n2", FAILFAST) == "online"
+
+
+def test_without_its_plug_a_node_holds_its_groups_until_an_operator_confirms(site: Kept) -> None:
+    site.spent = True
+    site.configure(fence=each(ipmi, manual))
     confirm, remove = (line.replace("n2", "n1") for line in commands("Replace a host"))
     assert "is heard" in site.sh("n2", f"{confirm} --yes 2>&1; true")
     site.lab.kill("n1", plug=True)
@@ -132,43 +163,10 @@ def test_without_its_plug_a_node_holds_its_groups_until_an_operator_confirms(mak
     # The others go on meanwhile.
     site.sh("n3", "sundog group move other")
     site.sh("n2", f"{confirm} --yes")
-    site.until("the group is online elsewhere", lambda: site.owner("n2") in ("n2", "n3"), PATIENCE_S)
+    goes_elsewhere(site)
     assert "an operator confirmed it" in group(site, "tcp")["why"]
     site.sh("n2", "sundog fence test n1; test $? = 1")
     assert " not answer " in site.status("n2")["fence"]["n1"][0]["error"]
     assert "nodes taken out: n1" in site.lab.exec("n2", remove.split(), timeout=PATIENCE_S).stdout
     site.until("its devices and its place in groups are gone",
                lambda: '"n1"' not in site.sh("n2", "cat /etc/sundog/cluster.yaml"), PATIENCE_S)
-
-
-def test_a_controller_that_hangs_delays_nobody_else(make: Any) -> None:
-    """n1's controller takes connections and says nothing; the group of a hanging n1 waits, others move meanwhile."""
-    hangs = {**redfish("n1"), "address": f"172.31.{NET}.103", "port": 8443, "timeout": "60s"}
-    site = make({"n1": [hangs, ipmi("n1")], "n2": [ipmi("n2")], "n3": [ipmi("n3")]}, second=True)
-    site.sh("n3", "socat TCP-LISTEN:8443,fork,reuseaddr EXEC:'sleep 300' > /dev/null 2>&1 < /dev/null &")
-    site.until("the other group is online", lambda: group(site, "other").get("state") == "online", PATIENCE_S)
-    site.lab.freeze("n1")
-    site.until("its fencing has begun", lambda: said(site, "FENCING"), PATIENCE_S)
-    before = group(site, "other")["owner"]
-    for _ in range(3):
-        site.sh("n3", "sundog group move other")
-    assert group(site, "other")["owner"] != before
-    assert site.status("n2")["lease_s"] and site.status("n3")["lease_s"]
-    assert group(site, "tcp")["owner"] == "n1" and not said(site, "FENCED")
-
-
-def test_a_password_file_that_others_can_read_is_not_used_and_syslog_says_so(make: Any) -> None:
-    site = make({node: [ipmi(node)] for node in NODES})
-    site.sh("n2", f"chmod 644 {PASSWORD}")
-    assert f"chmod 600 {PASSWORD}" in site.sh("n2", "sundog fence test n1; true")
-    told = r"grep 'sundog: \[ID 702911 daemon\.warning\] FENCE-UNREACHABLE .*chmod 600' /var/adm/messages"
-    site.until("syslog has it", lambda: site.sh("n2", told, check=False))
-    assert f"chmod 600 {PASSWORD}" in site.sh("n2", "sundog check /etc/sundog/cluster.yaml --here; true")
-
-
-def test_an_operator_switches_a_node_off(make: Any) -> None:
-    site = make({node: [{**ipmi(node), "after": "stay-off"}] for node in NODES})
-    assert "is being fenced" in site.sh("n3", "sundog fence n1 --yes")
-    site.until("the group is online elsewhere", lambda: site.owner("n2") in ("n2", "n3"), PATIENCE_S)
-    assert "n1" not in site.lab.init_pids()
-    assert site.state("n2", COORDINATOR) == site.state("n2", FAILFAST) == "online"

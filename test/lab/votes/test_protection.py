@@ -6,22 +6,32 @@ import json
 import os
 import signal
 import subprocess
+import time
 from pathlib import Path
-from typing import Any, Dict, Iterator, List
+from typing import Any, Dict, List
 
 import pytest
 
 from lab.exhaustion import Limited, child_of, command_line, processes
-from lab.site import COORDINATOR, FAILFAST, Site, layout
-from sunlab.lab import Lab, LabError
+from lab.kept import Keeper, Kept
+from lab.site import COORDINATOR, FAILFAST, layout
+from sunlab.lab import LabError
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240), pytest.mark.xdist_group("protection")]
 
 NODES = ("n1", "n2", "n3")
 PASSWORD = "s3cret"
+#: A busy machine may hold up a daemon for seconds, and this is about what does not come back by itself.
+TIMEOUT_S = 6
+COUNTDOWN_S = 15
+VAR_DISK = "c0t2d0s0"
+#: While that file is there, which no boot outlives, the server does not stop.
+ENDLESS = "/tmp/endless"
+SERVER = ("exec, start: '/usr/bin/sleep 100000 & echo $! > /tmp/server', timeout: 9m, "
+          f"stop: 'test ! -e {ENDLESS} || /usr/bin/sleep 1000; kill $(cat /tmp/server)'")
 
 
-class Sick(Site):
+class Sick(Kept):
     """A cluster whose group runs on n1, and what may befall n1."""
 
     def sh(self, node: str, line: str, check: bool = True) -> str:
@@ -33,10 +43,12 @@ class Sick(Site):
                 raise
             return ""
 
-    def reset(self, node: str, within_s: float = 60.0) -> None:
-        """Wait until the node is another boot than it was when this site was made."""
-        self.until(f"{node} is reset", lambda: self.lab.init_pids().get(node, self.inits[node]) != self.inits[node],
-                   within_s)
+    def mend(self) -> None:
+        super().mend()
+        self.until("failfast is told how this host ends", lambda: self.host("n1").get("failfast", {}).get("pid"))
+
+    def reset(self, node: str) -> None:
+        self.until(f"{node} is reset", lambda: self.was_reset(node), 60)
 
     def back(self) -> None:
         """A host of the lab boots faster than it is missed: the group may come back to it."""
@@ -45,9 +57,6 @@ class Sick(Site):
     def counts(self) -> None:
         self.until("the watchdog counts", lambda: self.host("n1").get("failfast", {}).get("watchdog") == "counting", 60)
 
-    def remember(self) -> None:
-        self.inits = dict(self.lab.init_pids())
-
     def pids(self, node: str, words: str) -> List[int]:
         """Pids on this machine, parents first."""
         return sorted(pid for pid in processes(self.lab, node) if words in command_line(pid))
@@ -55,50 +64,17 @@ class Sick(Site):
     def host(self, node: str) -> Dict[str, Any]:
         return dict(self.status(node).get("host", {}))
 
-    def codes(self, node: str) -> List[str]:
-        lines = self.sh(node, "sundog log --local --json -n 200", check=False).splitlines()
-        return [json.loads(line)["code"] for line in lines]
 
-
-def build(folder: Path, net: int, protection: str, more: str = "", server: str = "",
-          bmc: bool = False, disks: "Dict[str, Any] | None" = None) -> Path:
-    sections = "protection:\n" + "".join(f"  {line}\n" for line in protection.splitlines()) + more
-    file = layout(folder, "sick", net, NODES, quorum=sections, disks=disks,
-                  server=server or "exec, start: /usr/bin/sleep 100000 &")
-    # A busy machine may hold up a daemon for seconds, and this is about what does not come back by itself.
-    config = folder / "cluster.yaml"
-    config.write_text(config.read_text().replace("timeout: 3s", "timeout: 6s", 1))
-    lab = json.loads(file.read_text())
-    if bmc:
-        for number, node in enumerate(NODES, 1):
-            lab["nodes"][node]["bmc"] = {"address": {"private": f"192.168.{net}.10{number}/24"}, "password": PASSWORD}
-        (folder / "bmc").write_text(PASSWORD)
-        lab["files"]["/etc/sundog/bmc"] = {"from": "bmc", "mode": "0600"}
-    file.write_text(json.dumps(lab))
-    return file
-
-
-def running(lab: Lab) -> Sick:
-    site = Sick(lab, NODES)
-    site.start()
-    site.until("the group is online on n1", lambda: site.owner("n2") == "n1", 90)
-    site.until("failfast is told how this host ends", lambda: site.host("n1").get("failfast", {}).get("pid"))
-    site.remember()
-    return site
-
-
-def up(file: Path) -> Iterator[Lab]:
-    with Lab.up(file) as lab:
-        for node in NODES:
-            lab.wait_booted(node, 60)
-        yield lab
+def probed(folder: Path) -> Path:
+    """Probes that act after the shortest time. For a group that does not stop the cluster itself fences nobody."""
+    sections = ("protection:\n  processes: {action: reset, within: 5s}\n  memory: {action: report, within: 5s}\n"
+                "  shutdown: 10s\nrecovery: {on_stop_failed: block}\n")
+    return layout(folder, "sick", 84, NODES, quorum=sections, server=SERVER, timeout_s=TIMEOUT_S)
 
 
 @pytest.fixture
-def quick(tmp_path: Path) -> Iterator[Sick]:
-    """Probes that act after the shortest time."""
-    for lab in up(build(tmp_path, 84, "processes: {action: reset, within: 5s}\nmemory: {action: report, within: 5s}")):
-        yield running(lab)
+def quick(keeper: Keeper) -> Sick:
+    return keeper.site(probed, Sick)
 
 
 def test_the_guards_of_a_host_do_not_wait_for_what_they_guard_and_failfast_not_for_the_coordinator(quick: Sick) -> None:
@@ -114,7 +90,8 @@ def test_an_owner_whose_process_table_is_full_resets_itself_without_a_new_proces
         limit.set("pids.max", "1")
         quick.reset("n1")
         quick.back()
-    assert "n1 resets itself" in quick.sh("n2", "sundog log --local --code LAST-WORDS")
+    assert quick.said("LAST-WORDS", "n2")
+    assert "n1 resets itself" in quick.sh("n2", "sundog log --local --code LAST-WORDS").splitlines()[-1]
     quick.until("n3 answers", lambda: "told by n3" in quick.sh("n2", "sundog status --from n3", check=False))
 
 
@@ -124,7 +101,7 @@ def test_a_standby_whose_process_table_is_full_is_unfit_and_stays_up(quick: Sick
         quick.until("n2 says so", lambda: "no process" in quick.host("n2").get("processes", ""))
         quick.until("nothing is placed there", lambda: any(
             one["node"] == "n2" and "no process can be started" in one["verdict"]
-            for one in json.loads(quick.sh("n1", "sundog explain tcp --json"))["candidates"]))
+            for one in quick.answer("n1", "explain", group="tcp").get("candidates", ())))
         assert "n2 is not well: no process can be started" in quick.sh("n2", "sundog status")
         quick.sh("n1", "sundog group move tcp")
         quick.until("it goes past n2", lambda: quick.owner("n1") == "n3")
@@ -139,7 +116,7 @@ def test_memory_that_cannot_be_had_is_reported(quick: Sick) -> None:
     size = next(int(line.split()[1]) for line in status.splitlines() if line.startswith("VmSize")) << 10
     quick.sh("n1", f"prlimit --pid {quick.pid('n1')} --as={size + (4 << 20)}:")
     quick.until("it is told", lambda: "16 MiB of memory cannot be had" in quick.host("n1").get("memory", ""))
-    assert "HOST-SICK" in quick.codes("n1")
+    assert quick.said("HOST-SICK", "n1")
     quick.sh("n1", f"prlimit --pid {quick.pid('n1')} --as=unlimited:")
     quick.until("it is well again", lambda: quick.host("n1").get("memory") == "well")
     assert quick.lab.init_pids() == quick.inits
@@ -176,56 +153,58 @@ def test_a_second_failfast_is_refused_and_the_group_and_its_host_live_on(quick: 
                                     ("", 1, "another sundog-failfast runs on this host")):
         text = quick.sh("n1", f"/usr/lib/sundog/sundog-failfast {arguments} 2>&1; echo status $?")
         assert said in text and text.endswith(f"status {status}\n"), text
-    quick.lab.exec("n1", ["sleep", "15"], timeout=60)       # more than twice as long as a lease
+    time.sleep(2 * TIMEOUT_S + 1)           # more than twice as long as a lease
     assert quick.lab.init_pids() == quick.inits and quick.owner("n2") == "n1"
-    assert quick.host("n1")["failfast"]["pid"] == first and "FAILFAST-SILENT" not in quick.codes("n1")
+    assert quick.host("n1")["failfast"]["pid"] == first and not quick.said("FAILFAST-SILENT", "n1")
     quick.sh("n1", f"kill -9 {first}")
     quick.until("SMF starts another one", lambda: quick.host("n1").get("failfast", {}).get("pid") not in (None, first))
     assert quick.lab.init_pids() == quick.inits and quick.owner("n2") == "n1"
 
 
-@pytest.fixture
-def sick_disk(tmp_path: Path) -> Iterator[Sick]:
-    """/var/sundog of n1 on a disk that can hang; what hangs would hold up the machine if it were ext4."""
-    disks = {"c0t2d0s0": {"size": "64M", "faults": True}}
-    file = build(tmp_path, 85, "root_disk: {action: reset, within: 5s}\nexpiry: panic", disks=disks)
-    for lab in up(file):
-        lab.exec("n1", ["zpool", "create", "-f", "-m", "/var/sundog", "vartank", "/dev/dsk/c0t2d0s0"])
-        yield running(lab)
-        lab.disk("n1", "c0t2d0s0", "ok")
-
-
-def test_an_owner_whose_root_disk_hangs_resets_itself(sick_disk: Sick) -> None:
-    assert sick_disk.host("n1")["failfast"]["expiry"] == "panic"
-    sick_disk.lab.disk("n1", "c0t2d0s0", "hang")
-    sick_disk.reset("n1")
-    sick_disk.back()
-
-
-@pytest.fixture
-def endless(tmp_path: Path) -> Iterator[Sick]:
-    """The group does not stop, and nobody is to be fenced for that by the cluster itself."""
-    file = build(tmp_path, 86, "shutdown: 10s", "recovery: {on_stop_failed: block}\n",
-                 "exec, start: /usr/bin/sleep 100000 &, stop: /usr/bin/sleep 1000, timeout: 9m")
-    for lab in up(file):
-        yield running(lab)
-
-
 @pytest.mark.parametrize("command", [f"svcadm disable {COORDINATOR}", "init 5"])
-def test_a_host_that_hangs_while_it_stops_is_reset_and_its_group_starts_elsewhere(endless: Sick, command: str) -> None:
-    endless.sh("n1", command, check=False)
-    endless.reset("n1")
-    endless.back()
+def test_a_host_that_hangs_while_it_stops_is_reset_and_its_group_starts_elsewhere(quick: Sick, command: str) -> None:
+    quick.sh("n1", f"touch {ENDLESS}")
+    quick.sh("n1", command, check=False)
+    quick.reset("n1")
+    quick.back()
+
+
+def with_controllers(folder: Path) -> Path:
+    """Each host has a watchdog, and there is a disk that can hang."""
+    addresses = {node: f"192.168.87.10{number}" for number, node in enumerate(NODES, 1)}
+    # ipmi_sim moves the end of a countdown only in its interrupt: without one it resets a host that strokes, too.
+    watchdog = {"type": "ipmi", "interface": "lanplus", "timeout": f"{COUNTDOWN_S}s", "user": "admin", "cipher": 3,
+                "interrupt": "message", "password_file": "/etc/sundog/bmc", "addresses": addresses}
+    protection = {"watchdog": watchdog, "root_disk": {"action": "reset", "within": "5s"}, "expiry": "panic"}
+    file = layout(folder, "sick", 87, NODES, quorum=f"protection: {json.dumps(protection)}", timeout_s=TIMEOUT_S,
+                  disks={VAR_DISK: {"size": "64M", "faults": True}})
+    lab = json.loads(file.read_text())
+    for node, address in addresses.items():
+        lab["nodes"][node]["bmc"] = {"address": {"private": f"{address}/24"}, "password": PASSWORD}
+    (folder / "bmc").write_text(PASSWORD)
+    lab["files"]["/etc/sundog/bmc"] = {"from": "bmc", "mode": "0600"}
+    file.write_text(json.dumps(lab))
+    return file
+
+
+class Watched(Sick):
+    """/var/sundog of n1 is on the disk that can hang; what hangs would hold up the machine if it were ext4."""
+
+    def prepare(self) -> None:
+        self.lab.exec("n1", ["zpool", "create", "-f", "-m", "/var/sundog", "vartank", f"/dev/dsk/{VAR_DISK}"])
+
+    def end(self) -> None:
+        self.lab.disk("n1", VAR_DISK, "ok")
+
+    def bites(self) -> int:
+        """How often the controller of n1 says that its watchdog has run out."""
+        line = f"ipmitool -I lanplus -C 3 -U admin -P {PASSWORD} -H 192.168.87.101 sel list"
+        return sum("Watchdog2" in row and "reset" in row.lower() for row in self.sh("n2", line).splitlines())
 
 
 @pytest.fixture
-def watched(tmp_path: Path) -> Iterator[Sick]:
-    addresses = ", ".join(f"{node}: 192.168.87.10{number}" for number, node in enumerate(NODES, 1))
-    # ipmi_sim moves the end of a countdown only in its interrupt: without one it resets a host that strokes, too.
-    watchdog = ("watchdog: {type: ipmi, interface: lanplus, timeout: 20s, user: admin, cipher: 3, interrupt: message,\n"
-                f"           password_file: /etc/sundog/bmc, addresses: {{{addresses}}}}}")
-    for lab in up(build(tmp_path, 87, watchdog, bmc=True)):
-        yield running(lab)
+def watched(keeper: Keeper) -> Watched:
+    return keeper.site(with_controllers, Watched)
 
 
 def stop(pids: List[int]) -> None:
@@ -233,20 +212,30 @@ def stop(pids: List[int]) -> None:
         os.kill(pid, signal.SIGSTOP)
 
 
-def test_the_controller_resets_a_host_whose_user_space_stands_still(watched: Sick) -> None:
-    watched.counts()
-    stop(watched.pids("n1", "sundog.daemon.start") + watched.pids("n1", "sundog.failfast.main"))
-    watched.reset("n1")
-    line = f"ipmitool -I lanplus -C 3 -U admin -P {PASSWORD} -H 192.168.87.101 sel list"
-    watched.until("the controller says that it was its watchdog", lambda: "Watchdog2" in watched.sh("n2", line, False))
-    watched.back()
-
-
-def test_a_daemon_that_is_restarted_keeps_the_watchdog_and_a_host_that_runs_nothing_stops_it(watched: Sick) -> None:
+def test_a_daemon_that_is_restarted_keeps_the_watchdog_and_a_host_that_runs_nothing_stops_it(watched: Watched) -> None:
     watched.counts()
     watched.sh("n1", f"svcadm restart {COORDINATOR}")
     watched.counts()
-    watched.lab.exec("n1", ["sleep", "30"], timeout=120)            # longer than one countdown
+    time.sleep(COUNTDOWN_S + 5)
     watched.sh("n1", "sundog group offline tcp")
     watched.until("it is stopped", lambda: watched.host("n1")["failfast"]["watchdog"] == "stopped", 60)
-    assert watched.lab.init_pids() == watched.inits, {node: watched.codes(node) for node in NODES}
+    assert watched.lab.init_pids() == watched.inits, [watched.told(node) for node in NODES]
+
+
+def test_the_controller_resets_a_host_whose_user_space_stands_still(watched: Watched) -> None:
+    watched.counts()
+    before = watched.bites()
+    stop(watched.pids("n1", "sundog.daemon.start") + watched.pids("n1", "sundog.failfast.main"))
+    watched.reset("n1")
+    watched.until("the controller says that it was its watchdog", lambda: watched.bites() > before)
+    watched.back()
+
+
+def test_an_owner_whose_root_disk_hangs_resets_itself(watched: Watched) -> None:
+    watched.spent = True
+    assert watched.host("n1")["failfast"]["expiry"] == "panic"
+    before = watched.bites()
+    watched.lab.disk("n1", VAR_DISK, "hang")
+    watched.reset("n1")
+    watched.back()
+    assert watched.bites() == before, "it did not leave that to its controller"

@@ -1,14 +1,12 @@
 """Two hosts and a witness on a third site as the third vote."""
 import json
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 
+from lab.kept import Keeper, Kept
 from lab.manual import commands
-from lab.site import Site
 from lab.witness_site import NODES, WitnessProcess, third_site
-from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(240)]
 
@@ -19,32 +17,57 @@ QUORUM = f"""quorum:
 """
 
 
-@pytest.fixture
-def lab(tmp_path: Path) -> Iterator[Lab]:
-    with Lab.up(third_site(tmp_path, "wit", NET, QUORUM)) as lab:
-        for node in NODES:
-            lab.wait_booted(node, 60)
-        yield lab
+def laid_out(folder: Path) -> Path:
+    return third_site(folder, "wit", NET, QUORUM)
+
+
+class Witnessed(Kept):
+    def prepare(self) -> None:
+        self.witness = WitnessProcess(self.lab, self.folder, f"10.{NET}.9.9")
+        self.witness.start()
+
+    def end(self) -> None:
+        self.witness.stop()
 
 
 @pytest.fixture
-def witness(lab: Lab, tmp_path: Path) -> Iterator[WitnessProcess]:
-    witness = WitnessProcess(lab, tmp_path, f"10.{NET}.9.9")
+def site(keeper: Keeper) -> Witnessed:
+    return keeper.site(laid_out, Witnessed)
+
+
+@pytest.fixture
+def witness(site: Witnessed) -> WitnessProcess:
+    return site.witness
+
+
+def test_a_host_without_its_peer_and_without_the_witness_stops(site: Kept, witness: WitnessProcess) -> None:
+    assert witness.stop() == 0
+    site.until("the loss is in the journal", lambda: site.said("HOLDER-FAILED"))
+    assert site.owner("n2") == "n1", "the hosts carry on without the witness"
+    site.lab.kill("n1")
+    site.until("n2 has no lease", lambda: not site.status("n2").get("lease_s"))
+    assert site.owner("n2") != "n2" and "10.85.0.100" not in site.sh("n2", "ipadm show-addr", check=False)
     witness.start()
-    yield witness
+    site.until("the group is online on n2", lambda: site.owner("n2") == "n2", 60)
+    # It ran nothing, so it had no cause to reset itself.
+    assert site.lab.init_pids()["n2"] == site.inits["n2"]
+
+
+def test_a_witness_that_restarts_goes_on_voting_and_one_that_lost_its_files_is_told_of(
+        site: Kept, witness: WitnessProcess) -> None:
     witness.stop()
-
-
-@pytest.fixture
-def site(lab: Lab, witness: WitnessProcess) -> Site:
-    site = Site(lab, NODES)
-    site.start()
-    site.until("the group is online on n1", lambda: site.owner("n2") == "n1")
-    return site
+    witness.start()
+    site.until("it is used again", lambda: site.said("HOLDER-BACK"))
+    assert not site.said("HOLDER-FORGOT")
+    witness.stop()
+    witness.wipe()
+    witness.start()
+    site.until("the loss is in the journal", lambda: all(site.said("HOLDER-FORGOT", node) for node in NODES))
+    assert site.owner("n2") == "n1"
 
 
 def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_witness_whose_key_has_changed_meanwhile(
-        site: Site, witness: WitnessProcess) -> None:
+        site: Kept, witness: WitnessProcess) -> None:
     holders = json.loads(site.sh("n1", "sundog quorum status --json"))["holders"]
     assert {name: one["kind"] for name, one in holders.items()} == {"n1": "node", "n2": "node", "w1": "witness"}
     assert [line.split()[:2] for line in site.sh("n2", "sundog quorum status").splitlines()[1:4]] == [
@@ -61,39 +84,9 @@ def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_witness_whose_k
             witness.wipe()
             witness.given(site.sh("n1", "sundog key witness w1 /root/w1-key >&2 && cat /root/w1-key"))
             witness.start()
-            site.until("it votes", lambda: site.sh("n1", "sundog quorum status | grep w1").endswith("answers\n"))
+            site.until("it votes", lambda: site.all_vote("n1"))
         for node in NODES:
             assert f"{node} {said}" in site.sh(node, change)
     assert site.owner("n2") == "n1" and site.sh("n1", "pgrep -x sleep") == server
     site.take_over("n1", by="n2")
     site.take_over("n2", by="n1")
-
-
-def test_a_host_without_its_peer_and_without_the_witness_stops(site: Site, witness: WitnessProcess) -> None:
-    booted = site.sh("n2", "cat /var/run/sundog/boot_id")
-    assert witness.stop() == 0
-    site.until("the loss is in the journal", lambda: "HOLDER-FAILED" in site.sh("n1", "sundog log --local", check=False)
-               or "HOLDER-FAILED" in site.sh("n2", "sundog log --local", check=False))
-    assert site.owner("n2") == "n1", "the hosts carry on without the witness"
-    site.lab.kill("n1")
-    site.until("n2 has no lease", lambda: not site.status("n2").get("lease_s"))
-    assert site.owner("n2") != "n2" and "10.85.0.100" not in site.sh("n2", "ipadm show-addr", check=False)
-    witness.start()
-    site.until("the group is online on n2", lambda: site.owner("n2") == "n2", 60)
-    # It ran nothing, so it had no cause to reset itself.
-    assert site.sh("n2", "cat /var/run/sundog/boot_id") == booted
-
-
-def test_a_witness_that_restarts_goes_on_voting_and_one_that_lost_its_files_is_told_of(
-        site: Site, witness: WitnessProcess) -> None:
-    witness.stop()
-    witness.start()
-    site.until("it is used again", lambda: any(
-        "HOLDER-BACK" in site.sh(node, "sundog log --local") for node in NODES))
-    assert not any("HOLDER-FORGOT" in site.sh(node, "sundog log --local") for node in NODES)
-    witness.stop()
-    witness.wipe()
-    witness.start()
-    site.until("the loss is in the journal", lambda: all(
-        "HOLDER-FORGOT" in site.sh(node, "sundog log --local") for node in NODES))
-    assert site.owner("n2") == "n1"
