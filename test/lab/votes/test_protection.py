@@ -28,7 +28,7 @@ VAR_DISK = "c0t2d0s0"
 #: While that file is there, which no boot outlives, the server does not stop.
 ENDLESS = "/tmp/endless"
 SERVER = ("exec, start: '/usr/bin/sleep 100000 & echo $! > /tmp/server', timeout: 9m, "
-          f"stop: 'test ! -e {ENDLESS} || /usr/bin/sleep 1000; kill $(cat /tmp/server)'")
+          f"stop: '/usr/bin/test ! -e {ENDLESS} || /usr/bin/sleep 1000; kill $(cat /tmp/server)'")
 
 
 class Sick(Kept):
