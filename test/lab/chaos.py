@@ -39,6 +39,7 @@ from lab.chaos_site import (  # noqa: E402
     lay_out,
     owners,
 )
+from lab.chaos_watch import WATCHED  # noqa: E402
 from lab.site import Site  # noqa: E402
 from sunlab import cgroups  # noqa: E402
 from sunlab.demo import shop  # noqa: E402
@@ -295,6 +296,9 @@ class Chaos:
         report.activations = sum(entry["code"] == "GROUP-ONLINE" for node in NODES for entry in journal(self.lab, node))
         if not report.looks:
             report.violations.append("the watcher has not seen the run to its end")
+        unseen = WATCHED - {sign for one in facts if one["what"] == "holds" for sign in one["signs"]}
+        if unseen:
+            report.violations.append(f"the watcher has never seen {', '.join(sorted(unseen))}")
         if not self.all_online():
             return                      # said already: what cannot be read is not counted as lost
         heard = answers.read(self.polls)

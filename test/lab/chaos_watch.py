@@ -1,7 +1,7 @@
 """Who holds which group, seen from outside: a process of its own that looks every 50 ms and asks nobody.
 
 usage: python -m lab.chaos_watch LAB OUT. It reads the kernel's view of each node (/proc/PID of the node's init: mounts,
-net/fib_trie, net/tcp) and notes every change in OUT, one JSON object a line, until SIGTERM; then a last line with the
+net/fib_trie, ns/net) and notes every change in OUT, one JSON object a line, until SIGTERM; then a last line with the
 number of looks. A node holds a group as long as it has any sign of it: its address, its pool's mount point, a process
 that listens on its port.
 
@@ -14,22 +14,47 @@ import json
 import os
 import re
 import signal
+import socket
+import struct
 import sys
 import time
 from pathlib import Path
 from typing import IO, Dict, FrozenSet, List, Optional, Set, Tuple
 
 from lab.chaos_site import GROUPS, NODES
-from sunlab import cgroups, power
+from sunlab import cgroups, linux, power
 from sunlab.places import Places
 
 EVERY_S = 0.05
 THAW_S = 1.0
 LOCAL = re.compile(r"\|-- (\S+)\n\s+/32 host LOCAL")
-_LISTEN = "0A"                          # TCP_LISTEN, as net/tcp writes states (proc(5))
+_NETLINK_SOCK_DIAG, _SOCK_DIAG_BY_FAMILY, _NLM_F_REQUEST_DUMP, _TCP_LISTEN = 4, 20, 0x301, 10
+#: nlmsghdr and inet_diag_req_v2: all TCP sockets of IPv4 that listen (sock_diag(7)).
+_WHO_LISTENS = struct.pack("=IHHIIBBxxI48x", 72, _SOCK_DIAG_BY_FAMILY, _NLM_F_REQUEST_DUMP, 0, 0,
+                           socket.AF_INET, socket.IPPROTO_TCP, 1 << _TCP_LISTEN)
+_PORT_AT = 20                           # in an answer: after nlmsghdr, and four bytes of inet_diag_msg
 WATCHED = frozenset(sign for group in GROUPS for sign in group.signs)
 
 Held = Dict[str, FrozenSet[str]]        # node -> groups
+
+
+def ports(pid: int) -> List[int]:
+    """Those that listen in the network of this process. To read net/tcp is to walk all connections of the machine."""
+    with linux.in_network(f"/proc/{pid}/ns/net"):
+        kernel = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, _NETLINK_SOCK_DIAG)
+    found = []
+    with kernel:
+        kernel.send(_WHO_LISTENS)
+        while True:
+            answers = kernel.recv(65536)
+            while answers:
+                length, kind = struct.unpack_from("=IH", answers)
+                if kind != _SOCK_DIAG_BY_FAMILY:
+                    if struct.unpack_from("=i", answers, 16)[0]:
+                        raise RuntimeError("the kernel does not tell who listens: it needs tcp_diag")
+                    return found
+                found.append(struct.unpack_from("!H", answers, _PORT_AT)[0])
+                answers = answers[length:]
 
 
 def signs_of(pid: int) -> FrozenSet[str]:
@@ -37,15 +62,11 @@ def signs_of(pid: int) -> FrozenSet[str]:
     try:
         mounts = Path(f"/proc/{pid}/mounts").read_text()
         routes = Path(f"/proc/{pid}/net/fib_trie").read_text()
-        sockets = Path(f"/proc/{pid}/net/tcp").read_text()
+        listening = ports(pid)
     except (OSError, ValueError):
         return frozenset()
     found = {line.split(" ")[1] for line in mounts.splitlines()} | set(LOCAL.findall(routes))
-    for row in sockets.splitlines()[1:]:
-        fields = row.split()
-        if fields[3] == _LISTEN:
-            found.add(f"port {int(fields[1].rpartition(':')[2], 16)}")
-    return WATCHED & found
+    return WATCHED & (found | {f"port {port}" for port in listening})
 
 
 def held(signs: FrozenSet[str]) -> FrozenSet[str]:

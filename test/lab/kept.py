@@ -143,8 +143,8 @@ class Kept(Asked):
         if {**before, **sections} != before:
             text = json.dumps({**before, **sections})
             self.control("n2").apply(text, {})
-            self.until("every node has the configuration", lambda: all(
-                self.lab.path(node, CLUSTER).read_text() == text for node in self.nodes), PATIENCE_S)
+            self.until("every node that is on has the configuration", lambda: all(
+                self.lab.path(node, CLUSTER).read_text() == text for node in self.lab.init_pids()), PATIENCE_S)
 
 
 Kind = TypeVar("Kind", bound=Kept)

@@ -175,4 +175,5 @@ def test_with_every_path_the_power_of_either_is_cut(whole: Kept, dead: str, aliv
     before = epoch(whole)
     whole.lab.kill(dead)
     whole.until(f"{alive} alone has the group", lambda: whole.owner(alive) == alive and holders(whole) == [alive], 60.0)
+    whole.until(f"{alive} has missed {dead}", lambda: whole.said("NODE-DOWN", alive), 60.0)
     assert epoch(whole, alive) == before + (dead == "n1")

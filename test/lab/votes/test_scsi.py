@@ -1,6 +1,6 @@
 """Nodes are kept from real disks: sg_persist of sg3-utils, iSCSI, and the persistent reservations of tgtd.
 
-tgtd knows no PREEMPT AND ABORT, so all but one of these tests have `method: preempt`.
+tgtd knows no PREEMPT AND ABORT, so these tests fence by `method: preempt`.
 """
 import json
 import re
@@ -71,15 +71,10 @@ class Barring(Kept):
 
 
 @pytest.fixture
-def whole(keeper: Keeper) -> Kept:
-    """With the levels that the test before has left."""
-    return keeper.site(described, Barring)
-
-
-@pytest.fixture
-def site(whole: Kept) -> Kept:
-    whole.configure(fence=each())
-    return whole
+def site(keeper: Keeper) -> Kept:
+    site = keeper.site(described, Barring)
+    site.configure(fence=each())
+    return site
 
 
 def keys(site: Site, disk: str, ask: str = "n2") -> Set[int]:
@@ -118,15 +113,30 @@ def refusal(site: Site, line: str) -> str:
     return str(raised.value.stderr) + str(raised.value.stdout)
 
 
+def test_a_node_is_not_fit_for_a_pool_on_a_disk_that_its_fence_does_not_name(site: Kept) -> None:
+    site.request("n2", "offline")
+    site.until("the pool is free", lambda: site.status("n2")["groups"]["tcp"]["state"] == "offline", PATIENCE_S)
+    site.configure(fence=each(disks=DISKS[1:]))
+    said = f"pool tank is on {POOL}, which the fence of n3 by scsi does not name"
+    site.until("it is known", lambda: said in site.explained("n2"), PATIENCE_S)
+    assert said in site.sh("n2", "sundog explain tcp", check=False)
+    site.configure(fence=each())
+
+
 def test_a_dead_owner_loses_its_keys_on_every_disk_before_its_pool_is_taken_and_gets_them_back_when_it_boots(
         site: Kept) -> None:
-    """The group waits while one of the disks is out of reach."""
+    """The group waits as long as the array does not know the method, and while one of the disks is out of reach."""
     tested = json.loads(site.sh("n2", "sundog fence test n1 --json"))
     assert [one["state"] for one in tested["n1"]] == ["on", "operator"]
     write_fsynced(site.lab, "n1", "/tank/order", "paid")
-    other_disk(site, "fail")
+    site.configure(fence=each(method="preempt-abort"))
     site.lab.kill("n1")
-    site.until("it is said why", lambda: f"/dev/rdsk/{OTHER}" in why(site), PATIENCE_S)
+    site.until("it is said why", lambda: "does not know preempt-abort" in why(site), PATIENCE_S)
+    assert all(KEYS["n1"] in keys(site, disk) for disk in DISKS)
+    other_disk(site, "fail")
+    site.configure(fence=each())
+    site.until("the disk is named", lambda: f"/dev/rdsk/{OTHER}" in why(site) and "preempt-abort" not in why(site),
+               PATIENCE_S)
     assert why(site).startswith("waits for fencing of n1") and not site.said("FENCED")
     assert site.status("n2")["groups"]["tcp"]["owner"] == "n1"
     other_disk(site, "ok")
@@ -150,6 +160,33 @@ def test_an_idle_node_whose_power_is_cut_writes_again_after_its_next_boot(site: 
     site.until("it is back", lambda: site.status(idle).get("lease_s"), PATIENCE_S)
     site.bring(idle, ask, PATIENCE_S)
     write_fsynced(site.lab, idle, "/tank/idle", "paid")
+
+
+def test_a_barred_owner_that_goes_on_resets_itself_and_comes_back(site: Kept) -> None:
+    site.lab.freeze("n1")
+    site.until("the group is online elsewhere", lambda: elsewhere(site), PATIENCE_S)
+    site.lab.thaw("n1")
+    has_its_keys_again(site)
+
+
+def test_an_operator_fences_a_living_node_which_resets_itself_and_comes_back(site: Kept) -> None:
+    site.led_by_others()
+    assert "is being fenced" in site.sh("n3", "sundog fence n1 --yes")
+    site.until("the group is online elsewhere", lambda: elsewhere(site), PATIENCE_S)
+    assert not site.said("FENCE-WRONG")
+    has_its_keys_again(site)
+    assert site.state("n2", COORDINATOR) == site.state("n2", FAILFAST) == "online"
+
+
+def test_where_the_disks_fail_the_next_level_is_tried(site: Kept) -> None:
+    site.configure(fence={node: [scsi(), ipmi(node)] for node in NODES})
+    other_disk(site, "fail")
+    site.lab.freeze("n1")
+    site.until("the group is online elsewhere", lambda: elsewhere(site), PATIENCE_S)
+    assert site.lab.init_pids().get("n1") != site.inits["n1"]
+    assert f"/dev/rdsk/{OTHER}" in site.said("FENCE-LEVEL")[0] and "says so" in site.said("FENCED")[0]
+    other_disk(site, "ok")
+    site.until("n1 is on again", lambda: site.was_reset("n1"), PATIENCE_S)
 
 
 def test_an_owner_that_nothing_can_reset_is_refused_by_the_disks_when_it_goes_on(site: Kept) -> None:
@@ -178,47 +215,3 @@ def test_an_owner_that_nothing_can_reset_is_refused_by_the_disks_when_it_goes_on
         site.lab.kill("n1")
     assert site.sh(owner, "cat /tank/stock; zpool scrub tank") == "new"
     site.until("it is scrubbed", lambda: "with 0 errors" in site.sh(owner, "zpool status tank"), PATIENCE_S)
-
-
-def test_a_barred_owner_that_goes_on_resets_itself_and_comes_back(site: Kept) -> None:
-    site.lab.freeze("n1")
-    site.until("the group is online elsewhere", lambda: elsewhere(site), PATIENCE_S)
-    site.lab.thaw("n1")
-    has_its_keys_again(site)
-
-
-def test_an_operator_fences_a_living_node_which_resets_itself_and_comes_back(site: Kept) -> None:
-    site.led_by_others()
-    assert "is being fenced" in site.sh("n3", "sundog fence n1 --yes")
-    site.until("the group is online elsewhere", lambda: elsewhere(site), PATIENCE_S)
-    assert not site.said("FENCE-WRONG")
-    has_its_keys_again(site)
-    assert site.state("n2", COORDINATOR) == site.state("n2", FAILFAST) == "online"
-
-
-def test_where_the_disks_fail_the_next_level_is_tried(whole: Kept) -> None:
-    whole.configure(fence={node: [scsi(), ipmi(node)] for node in NODES})
-    other_disk(whole, "fail")
-    whole.lab.freeze("n1")
-    whole.until("the group is online elsewhere", lambda: elsewhere(whole), PATIENCE_S)
-    assert whole.lab.init_pids().get("n1") != whole.inits["n1"]
-    assert f"/dev/rdsk/{OTHER}" in whole.said("FENCE-LEVEL")[0] and "says so" in whole.said("FENCED")[0]
-    other_disk(whole, "ok")
-    whole.until("n1 is on again", lambda: whole.was_reset("n1"), PATIENCE_S)
-
-
-def test_an_array_without_preempt_and_abort_is_told_and_proves_nothing(whole: Kept) -> None:
-    whole.configure(fence=each(method="preempt-abort"))
-    whole.lab.kill("n1")
-    whole.until("it is said why", lambda: "does not know preempt-abort" in why(whole), PATIENCE_S)
-    assert all(KEYS["n1"] in keys(whole, disk) for disk in DISKS)
-
-
-def test_a_node_is_not_fit_for_a_pool_on_a_disk_that_its_fence_does_not_name(whole: Kept) -> None:
-    whole.spent = True
-    whole.request("n2", "offline")
-    whole.until("the pool is free", lambda: whole.status("n2")["groups"]["tcp"]["state"] == "offline", PATIENCE_S)
-    whole.configure(fence=each(disks=DISKS[1:]))
-    said = f"pool tank is on {POOL}, which the fence of n3 by scsi does not name"
-    whole.until("it is known", lambda: said in whole.explained("n2"), PATIENCE_S)
-    assert said in whole.sh("n2", "sundog explain tcp", check=False)
