@@ -61,6 +61,8 @@ def layout(folder: Path, name: str, net: int, nodes: Tuple[str, ...], quorum: st
 class Site:
     """`group`: the one whose owner is asked for."""
 
+    asks_each_s = 0.1
+
     def __init__(self, lab: Lab, nodes: Tuple[str, ...], group: str = "tcp") -> None:
         self.lab, self.nodes, self.group = lab, nodes, group
 
@@ -152,4 +154,4 @@ class Site:
             if found:
                 return found
             assert time.monotonic() < until, what + "\n" + "\n".join(map(self.told, self.nodes))
-            time.sleep(0.1)
+            time.sleep(self.asks_each_s)

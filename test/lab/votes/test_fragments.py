@@ -6,6 +6,7 @@ from typing import Iterator
 
 import pytest
 
+from lab.kept import Asked
 from lab.site import Site, layout
 from sunlab import network
 from sunlab.lab import Lab
@@ -29,7 +30,7 @@ def site(tmp_path: Path) -> Iterator[Site]:
                      "ip frag-off & 0x3fff != 0 drop"])
         for node in NODES:
             lab.wait_booted(node, 60)
-        yield Site(lab, NODES)
+        yield Asked(lab)
 
 
 def test_a_large_ledger_is_chosen_and_changed_where_fragments_are_dropped(site: Site) -> None:

@@ -170,14 +170,15 @@ def test_a_host_that_hangs_while_it_stops_is_reset_and_its_group_starts_elsewher
 
 
 def with_controllers(folder: Path) -> Path:
-    """Each host has a watchdog, and there is a disk that can hang."""
-    addresses = {node: f"192.168.87.10{number}" for number, node in enumerate(NODES, 1)}
+    """Two hosts with watchdogs, a partition that votes, and a disk that can hang."""
+    addresses = {node: f"192.168.87.10{number}" for number, node in enumerate(NODES[:2], 1)}
     # ipmi_sim moves the end of a countdown only in its interrupt: without one it resets a host that strokes, too.
     watchdog = {"type": "ipmi", "interface": "lanplus", "timeout": f"{COUNTDOWN_S}s", "user": "admin", "cipher": 3,
                 "interrupt": "message", "password_file": "/etc/sundog/bmc", "addresses": addresses}
     protection = {"watchdog": watchdog, "root_disk": {"action": "reset", "within": "5s"}, "expiry": "panic"}
-    file = layout(folder, "sick", 87, NODES, quorum=f"protection: {json.dumps(protection)}", timeout_s=TIMEOUT_S,
-                  disks={VAR_DISK: {"size": "64M", "faults": True}})
+    file = layout(folder, "sick", 87, NODES[:2], timeout_s=TIMEOUT_S, more=f"protection: {json.dumps(protection)}",
+                  quorum="quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}",
+                  disks={VAR_DISK: {"size": "64M", "faults": True}, "c0t5d0s6": {"size": "8M"}})
     lab = json.loads(file.read_text())
     for node, address in addresses.items():
         lab["nodes"][node]["bmc"] = {"address": {"private": f"{address}/24"}, "password": PASSWORD}
@@ -219,7 +220,7 @@ def test_a_daemon_that_is_restarted_keeps_the_watchdog_and_a_host_that_runs_noth
     time.sleep(COUNTDOWN_S + 5)
     watched.sh("n1", "sundog group offline tcp")
     watched.until("it is stopped", lambda: watched.host("n1")["failfast"]["watchdog"] == "stopped", 60)
-    assert watched.lab.init_pids() == watched.inits, [watched.told(node) for node in NODES]
+    assert watched.lab.init_pids() == watched.inits, [watched.told(node) for node in watched.nodes]
 
 
 def test_the_controller_resets_a_host_whose_user_space_stands_still(watched: Watched) -> None:

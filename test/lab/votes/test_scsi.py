@@ -113,16 +113,6 @@ def refusal(site: Site, line: str) -> str:
     return str(raised.value.stderr) + str(raised.value.stdout)
 
 
-def test_a_node_is_not_fit_for_a_pool_on_a_disk_that_its_fence_does_not_name(site: Kept) -> None:
-    site.request("n2", "offline")
-    site.until("the pool is free", lambda: site.status("n2")["groups"]["tcp"]["state"] == "offline", PATIENCE_S)
-    site.configure(fence=each(disks=DISKS[1:]))
-    said = f"pool tank is on {POOL}, which the fence of n3 by scsi does not name"
-    site.until("it is known", lambda: said in site.explained("n2"), PATIENCE_S)
-    assert said in site.sh("n2", "sundog explain tcp", check=False)
-    site.configure(fence=each())
-
-
 def test_a_dead_owner_loses_its_keys_on_every_disk_before_its_pool_is_taken_and_gets_them_back_when_it_boots(
         site: Kept) -> None:
     """The group waits as long as the array does not know the method, and while one of the disks is out of reach."""
@@ -215,3 +205,14 @@ def test_an_owner_that_nothing_can_reset_is_refused_by_the_disks_when_it_goes_on
         site.lab.kill("n1")
     assert site.sh(owner, "cat /tank/stock; zpool scrub tank") == "new"
     site.until("it is scrubbed", lambda: "with 0 errors" in site.sh(owner, "zpool status tank"), PATIENCE_S)
+
+
+def test_a_node_is_not_fit_for_a_pool_on_a_disk_that_its_fence_does_not_name(site: Kept) -> None:
+    site.spent = True
+    site.request("n2", "offline")
+    site.until("the pool is free", lambda: site.status("n2")["groups"]["tcp"]["state"] == "offline", PATIENCE_S)
+    site.configure(fence=each(disks=DISKS[1:]))
+    site.sh("n3", f"svcadm restart {COORDINATOR}")      # it looks at its start, and then only now and then
+    said = f"pool tank is on {POOL}, which the fence of n3 by scsi does not name"
+    site.until("it is known", lambda: said in site.explained("n2"), PATIENCE_S)
+    assert said in site.sh("n2", "sundog explain tcp", check=False)

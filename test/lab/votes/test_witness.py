@@ -40,19 +40,6 @@ def witness(site: Witnessed) -> WitnessProcess:
     return site.witness
 
 
-def test_a_host_without_its_peer_and_without_the_witness_stops(site: Kept, witness: WitnessProcess) -> None:
-    assert witness.stop() == 0
-    site.until("the loss is in the journal", lambda: site.said("HOLDER-FAILED"))
-    assert site.owner("n2") == "n1", "the hosts carry on without the witness"
-    site.lab.kill("n1")
-    site.until("n2 has no lease", lambda: not site.status("n2").get("lease_s"))
-    assert site.owner("n2") != "n2" and "10.85.0.100" not in site.sh("n2", "ipadm show-addr", check=False)
-    witness.start()
-    site.until("the group is online on n2", lambda: site.owner("n2") == "n2", 60)
-    # It ran nothing, so it had no cause to reset itself.
-    assert site.lab.init_pids()["n2"] == site.inits["n2"]
-
-
 def test_a_witness_that_restarts_goes_on_voting_and_one_that_lost_its_files_is_told_of(
         site: Kept, witness: WitnessProcess) -> None:
     witness.stop()
@@ -90,3 +77,16 @@ def test_either_of_two_hosts_survives_the_other_by_the_vote_of_a_witness_whose_k
     assert site.owner("n2") == "n1" and site.sh("n1", "pgrep -x sleep") == server
     site.take_over("n1", by="n2")
     site.take_over("n2", by="n1")
+
+
+def test_a_host_without_its_peer_and_without_the_witness_stops(site: Kept, witness: WitnessProcess) -> None:
+    assert witness.stop() == 0
+    site.until("the loss is in the journal", lambda: site.said("HOLDER-FAILED"))
+    assert site.owner("n2") == "n1", "the hosts carry on without the witness"
+    site.lab.kill("n1")
+    site.until("n2 has no lease", lambda: not site.status("n2").get("lease_s"))
+    assert site.owner("n2") != "n2" and "10.85.0.100" not in site.sh("n2", "ipadm show-addr", check=False)
+    witness.start()
+    site.until("the group is online on n2", lambda: site.owner("n2") == "n2", 60)
+    # It ran nothing, so it had no cause to reset itself.
+    assert site.lab.init_pids()["n2"] == site.inits["n2"]
