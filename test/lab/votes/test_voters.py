@@ -84,8 +84,15 @@ def test_a_partition_is_labelled_only_when_it_holds_nothing_or_what_it_holds_is_
     new_life(pair, "disk3", life)
 
 
+def test_a_node_that_lost_its_vote_file_votes_again_with_a_new_life(three: Kept) -> None:
+    server = pid_of_server(three, "n1")
+    life = three.holder("n1", "n3")["life"]
+    three.sh("n3", f"svcadm disable -s {COORDINATOR}; rm /var/sundog/ledger; svcadm enable {COORDINATOR}")
+    assert new_life(three, "n3", life).endswith("+")
+    assert three.owner("n2") == "n1" and pid_of_server(three, "n1") == server
+
+
 def test_an_older_vote_file_never_votes_until_it_is_removed(three: Kept) -> None:
-    """Before any other life of n3: of a silent holder a node tells by the life that it last saw for itself."""
     server = pid_of_server(three, "n1")
     life = three.holder("n1", "n3")["life"]
     three.sh("n3", f"svcadm disable -s {COORDINATOR}; cp /var/sundog/ledger /var/sundog/copy; "
@@ -97,14 +104,6 @@ def test_an_older_vote_file_never_votes_until_it_is_removed(three: Kept) -> None
     three.until("n3 is silent as a voter", lambda: three.holder("n1", "n3").get("state") in (
         "silent", "has not answered yet"))
     assert three.quorum("n3")["this_node"]["votes"] is False
-    three.sh("n3", f"svcadm disable -s {COORDINATOR}; rm /var/sundog/ledger; svcadm enable {COORDINATOR}")
-    assert new_life(three, "n3", life).endswith("+")
-    assert three.owner("n2") == "n1" and pid_of_server(three, "n1") == server
-
-
-def test_a_node_that_lost_its_vote_file_votes_again_with_a_new_life(three: Kept) -> None:
-    server = pid_of_server(three, "n1")
-    life = three.holder("n1", "n3")["life"]
     three.sh("n3", f"svcadm disable -s {COORDINATOR}; rm /var/sundog/ledger; svcadm enable {COORDINATOR}")
     assert new_life(three, "n3", life).endswith("+")
     assert three.owner("n2") == "n1" and pid_of_server(three, "n1") == server

@@ -75,6 +75,8 @@ def _holder(daemon: Coordinator, name: str, heard: Optional[Tuple[float, str]], 
         seen = heard[1]
     elif name == daemon.name:
         seen = daemon.node.voting.life
+    elif leader not in (None, daemon.name) and seen not in (named, ledger.distrusted.get(name)):
+        seen = ""                       # a follower remembers the lives of its last election, which may be over
     return {"kind": _kind(daemon, name), "life": named, "seen_life": seen,
             "votes": name in ledger.voters, "wanted": name in voters.wanted(daemon.cluster),
             "answered_s": None if heard is None else round(heard[0], 3),
