@@ -3,7 +3,7 @@ import ast
 from collections import Counter
 from functools import lru_cache
 from pathlib import Path
-from typing import Iterator, List, Tuple
+from typing import Iterator, List, NamedTuple, Tuple
 
 import pytest
 
@@ -51,56 +51,69 @@ IMPURE = {"os", "io", "socket", "subprocess", "threading", "asyncio", "time", "r
           "signal", "multiprocessing", "ssl", "secrets", "uuid", "datetime", "tempfile", "shutil", "sys"}
 
 
+class Source(NamedTuple):
+    """`imports`: line and name, also of those in functions and for type checks."""
+    says_what_it_is: bool
+    imports: List[Tuple[int, str]]
+
+
+@lru_cache(maxsize=None)
 def sources(top: Path) -> List[Path]:
     return sorted(path for path in top.rglob("*.py") if "__pycache__" not in path.parts)
 
 
-def imports(path: Path) -> Iterator[Tuple[int, str]]:
-    for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
-        if isinstance(node, ast.Import):
-            yield from ((node.lineno, alias.name) for alias in node.names)
-        elif isinstance(node, ast.ImportFrom):
-            assert node.level == 0, f"{path}:{node.lineno}: relative import"
-            module = node.module or ""
-            yield node.lineno, module
-            yield from ((node.lineno, f"{module}.{alias.name}") for alias in node.names)
+@lru_cache(maxsize=None)
+def read(path: Path) -> Source:
+    """Raises SyntaxError for what Python 3.9 cannot read."""
+    text = path.read_text(encoding="utf-8")
+    tree = ast.parse(text, str(path), feature_version=(3, 9))
+    return Source(not text.strip() or bool(ast.get_docstring(tree)), list(imports(path, tree)))
 
 
+def imports(path: Path, node: ast.AST) -> Iterator[Tuple[int, str]]:
+    if isinstance(node, ast.Import):
+        yield from ((node.lineno, alias.name) for alias in node.names)
+    elif isinstance(node, ast.ImportFrom):
+        assert node.level == 0, f"{path}:{node.lineno}: relative import"
+        module = node.module or ""
+        yield node.lineno, module
+        yield from ((node.lineno, f"{module}.{alias.name}") for alias in node.names)
+    for block in ("body", "handlers", "orelse", "finalbody"):
+        for statement in getattr(node, block, ()):
+            yield from imports(path, statement)
+
+
+@lru_cache(maxsize=None)
 def floor_of(path: Path) -> str:
     first = path.relative_to(SUNDOG).parts[0]
     return first[:-3] if first.endswith(".py") else first
 
 
-@pytest.mark.parametrize("path", sources(SUNDOG), ids=lambda p: str(p.relative_to(TOP)))
-def test_a_floor_imports_only_floors_below_it(path: Path) -> None:
-    floor = floor_of(path)
-    if floor == "__init__":
-        return
+@pytest.mark.parametrize("floor", sorted({floor_of(path) for path in sources(SUNDOG)} - {"__init__"}))
+def test_a_floor_imports_only_floors_below_it(floor: str) -> None:
     allowed = FLOORS[floor] | {floor, "errors", "version", *(("kinds", "words") if floor != "kinds" else ())}
-    for line, name in imports(path):
-        parts = name.split(".")
-        if parts[0] == "sundog" and len(parts) > 1:
-            assert parts[1] in allowed, f"{path.relative_to(TOP)}:{line}: {floor} imports {name}"
-        assert parts[0] != "sunlab", f"{path.relative_to(TOP)}:{line}: the product imports the lab"
+    for path in (path for path in sources(SUNDOG) if floor_of(path) == floor):
+        for line, name in read(path).imports:
+            parts = name.split(".")
+            if parts[0] == "sundog" and len(parts) > 1:
+                assert parts[1] in allowed, f"{path.relative_to(TOP)}:{line}: {floor} imports {name}"
+            assert parts[0] != "sunlab", f"{path.relative_to(TOP)}:{line}: the product imports the lab"
 
 
 def test_the_core_has_no_input_output_clock_or_chance() -> None:
     found = [f"{path.relative_to(TOP)}:{line}: {name}" for path in sources(SUNDOG / "core")
-             for line, name in imports(path) if name.split(".")[0] in IMPURE]
+             for line, name in read(path).imports if name.split(".")[0] in IMPURE]
     assert found == []
 
 
 def test_the_lab_does_not_import_the_product() -> None:
     found = [f"{path.relative_to(TOP)}:{line}: {name}" for path in sources(TOP / "lib/sunlab")
-             for line, name in imports(path) if name.split(".")[0] == "sundog"]
+             for line, name in read(path).imports if name.split(".")[0] == "sundog"]
     assert found == []
 
 
-@pytest.mark.parametrize("path", sources(TOP / "lib"), ids=lambda p: str(p.relative_to(TOP)))
-def test_every_file_is_one_idea_that_python_3_9_can_read(path: Path) -> None:
-    text = path.read_text(encoding="utf-8")
-    tree = ast.parse(text, feature_version=(3, 9))
-    assert not text.strip() or ast.get_docstring(tree), f"{path.relative_to(TOP)} does not say what it is"
+def test_every_file_is_one_idea_that_python_3_9_can_read() -> None:
+    assert [str(path.relative_to(TOP)) for path in sources(TOP / "lib") if not read(path).says_what_it_is] == []
 
 
 def test_no_file_has_more_than_400_lines() -> None:
@@ -120,7 +133,7 @@ def test_imports_make_no_circle(package: str, largest: int) -> None:
     """Those in functions and for type checks count too."""
     files = {".".join(path.relative_to(TOP / "lib").with_suffix("").parts): path
              for path in sources(TOP / "lib" / package)}
-    arrows = {name: {one for _, one in imports(path) if one in files} for name, path in files.items()}
+    arrows = {name: {one for _, one in read(path).imports if one in files} for name, path in files.items()}
 
     @lru_cache(maxsize=None)
     def reached(name: str) -> frozenset:
