@@ -10,13 +10,15 @@ from sundog.codes import CODES, ERROR, NOTICE, SECTIONS, WARNING
 
 LIBRARY = Path(__file__).parents[2] / "lib/sundog"
 SEVERITIES = (NOTICE, WARNING, ERROR)
+A_SEVERITY = re.compile(f"[\"']({'|'.join(SEVERITIES)})[\"']")
 CODE = re.compile(r"[A-Z][A-Z0-9]*(-[A-Z0-9]+)*")
 
 
 def said() -> Iterator[Tuple[str, str]]:
     """(code, severity) of every call or tuple that has both in that order, even where one of two is chosen."""
     for path in LIBRARY.rglob("*.py"):
-        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
+        text = path.read_text(encoding="utf-8")
+        for node in ast.walk(ast.parse(text)) if A_SEVERITY.search(text) else ():
             parts = node.args if isinstance(node, ast.Call) else node.elts if isinstance(node, ast.Tuple) else []
             for code, severity in zip(parts, parts[1:]):
                 severities = {one.value for one in ast.walk(severity) if isinstance(one, ast.Constant)}

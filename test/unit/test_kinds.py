@@ -1,5 +1,6 @@
 """The catalogue: each type is its file, says what it is, takes its own example, and its parameters travel whole."""
 import ast
+import re
 import subprocess
 import sys
 import typing
@@ -162,11 +163,13 @@ def test_nobody_else_asks_for_a_type_by_its_name() -> None:
     """What depends on a type is said in its file, or goes by the kind of its words."""
     top = Path(RESOURCES.module("zpool").__file__).parents[1]
     names = {*RESOURCES.names(), *FENCES.names()} - {"ipmi"}        # a watchdog has a type of that name too
+    quoted = re.compile(f"[\"']({'|'.join(names)})[\"']")
     found: List[str] = []
     for path in top.rglob("*.py"):
-        if path.parent.name == "resource":
+        text = path.read_text(encoding="utf-8")
+        if path.parent.name == "resource" or not quoted.search(text):
             continue
-        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
+        for node in ast.walk(ast.parse(text)):
             if isinstance(node, ast.Compare) and "type" in ast.dump(node.left):
                 found += [f"{path}:{node.lineno}" for one in ast.walk(node)
                           if isinstance(one, ast.Constant) and one.value in names]
