@@ -1,12 +1,14 @@
 """The configuration of witnesses and of an ensemble, and the file of a witness."""
 import asyncio
 import base64
+import io
 import json
 import socket
 import subprocess
 import sys
+from contextlib import redirect_stdout
 from pathlib import Path
-from typing import Any, Dict, List
+from typing import Any, Dict, List, Tuple
 
 import pytest
 
@@ -15,6 +17,7 @@ from sundog.cli.here.lacks import holder_objections
 from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.config.witness import Settings
 from sundog.config.witness import examine as examine_witness
+from sundog.daemon import start
 from sundog.daemon.holders.workers import maker
 from sundog.errors import ConfigProblem
 from unit.two_nodes import TWO, WITNESS, cluster, read
@@ -171,14 +174,21 @@ def sundogd(*arguments: str) -> "subprocess.CompletedProcess[str]":
                           env={"PYTHONPATH": lib}, timeout=60, check=False)
 
 
+def check(file: Path, *more: str) -> Tuple[int, str]:
+    """Exit status and output of `sundogd --witness --check`, within this process."""
+    with redirect_stdout(io.StringIO()) as said:
+        status = start.main(["--witness", "--config", str(file), "--check", *more])
+    return status, said.getvalue()
+
+
 def test_the_witness_checks_its_file_and_keys(tmp_path: Path) -> None:
     key, file = tmp_path / "shop.key", tmp_path / "witness.yaml"
     file.write_text(f"listen: 127.0.0.1:3122\ndirectory: {tmp_path}/store\nclusters: {{shop: {{key_file: {key}}}}}\n")
-    absent = sundogd("--witness", "--config", str(file), "--check")
-    assert absent.returncode == 96 and f"key file {key}" in absent.stdout
+    status, said = check(file)
+    assert status == 96 and f"key file {key}" in said
     key.touch(0o600)
     key.write_bytes(base64.b64encode(bytes(32)))
-    assert sundogd("--witness", "--config", str(file), "--check").stdout == f"{file}: good\n"
+    assert check(file) == (0, f"{file}: good\n")
     assert not (tmp_path / "store").exists()
 
 
@@ -187,9 +197,9 @@ def test_what_is_wrong_with_the_file_of_a_witness_is_data_with_places(tmp_path: 
 
     def problems(text: str) -> List[Dict[str, Any]]:
         file.write_text(text)
-        checked = sundogd("--witness", "--config", str(file), "--check", "--json")
-        answer = json.loads(checked.stdout)
-        assert (checked.returncode, answer["ok"]) == ((96, False) if answer["problems"] else (0, True))
+        status, said = check(file, "--json")
+        answer = json.loads(said)
+        assert (status, answer["ok"]) == ((96, False) if answer["problems"] else (0, True))
         return list(answer["problems"])
 
     good = f"listen: 127.0.0.1:3122\nclusters:\n  bank: {{key_file: {key}}}\n  shop: {{key_file: {key}}}\n"
@@ -203,8 +213,7 @@ def test_what_is_wrong_with_the_file_of_a_witness_is_data_with_places(tmp_path: 
     key.touch(0o600)
     key.write_bytes(base64.b64encode(bytes(32)))
     assert problems(good) == []
-    none = sundogd("--witness", "--config", str(tmp_path / "none"), "--check", "--json")
-    assert json.loads(none.stdout)["problems"][0]["file"] == str(tmp_path / "none")
+    assert json.loads(check(tmp_path / "none", "--json")[1])["problems"][0]["file"] == str(tmp_path / "none")
 
 
 @pytest.fixture
@@ -231,7 +240,7 @@ def test_a_port_that_is_taken_is_no_mistake_of_the_file_for_the_witness_may_run(
     with socket.create_server(("127.0.0.1", 0)) as running:
         port = running.getsockname()[1]
         witness_file.write_text(witness_file.read_text() + f"listen: 127.0.0.1:{port}\n")
-        assert sundogd("--witness", "--config", str(witness_file), "--check").returncode == 0
+        assert check(witness_file)[0] == 0
         started = sundogd("--witness", "--config", str(witness_file))
     assert started.returncode == 1
     assert f"{witness_file}:3:9: error: listen: 127.0.0.1 port {port} cannot be listened on: " in started.stderr

@@ -1,6 +1,8 @@
 """The JSON Schema that an editor gets: it takes the examples of the pages, and refuses what it can see to be wrong."""
+import io
 import json
 import re
+from contextlib import redirect_stdout
 from pathlib import Path
 from typing import Any, List
 
@@ -13,10 +15,11 @@ from sundog.resource import RESOURCES
 TOP = Path(__file__).parents[3]
 
 
-@pytest.fixture
-def schema(capsys: pytest.CaptureFixture[str]) -> Any:
-    assert run(["schema"]) == 0
-    return json.loads(capsys.readouterr().out)
+@pytest.fixture(scope="module")
+def schema() -> Any:
+    with redirect_stdout(io.StringIO()) as said:
+        assert run(["schema"]) == 0
+    return json.loads(said.getvalue())
 
 
 def resource_schema(schema: Any) -> Any:
@@ -25,8 +28,11 @@ def resource_schema(schema: Any) -> Any:
 
 def errors(schema: Any, text: str) -> List[str]:
     jsonschema = pytest.importorskip("jsonschema")
-    jsonschema.Draft7Validator.check_schema(schema)
     return [error.message for error in jsonschema.Draft7Validator(schema).iter_errors(yaml.safe_load(text))]
+
+
+def test_it_is_a_schema(schema: Any) -> None:
+    pytest.importorskip("jsonschema").Draft7Validator.check_schema(schema)
 
 
 def test_it_knows_each_type_with_its_keys_and_what_they_are(schema: Any) -> None:
