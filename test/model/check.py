@@ -99,15 +99,19 @@ def recorded(defines: Dict[str, int], without: Optional[str] = None) -> Optional
     return next((row[1] == "fails" for row in rows if row[0] == digest(defines, without)), None)
 
 
-def explore(defines: Dict[str, int], without: Optional[str] = None, within_s: float = 1800) -> Run:
-    """Explore one instance. Raises RuntimeError when it could not be explored to its end."""
+def explore(defines: Dict[str, int], without: Optional[str] = None, within_s: float = 1800,
+            brief: bool = False) -> Run:
+    """Explore one instance. Raises RuntimeError when it could not be explored to its end.
+
+    `brief`: it has so few states that optimising, and a large table for them, would take longer than exploring.
+    """
     words = words_of(defines, without)
     with tempfile.TemporaryDirectory() as place:
         began = time.monotonic()
         shutil.copy(MODEL, place)       # spin looks for a trail beside the model
         _run(place, [*SPIN, *words, MODEL.name])
-        _run(place, COMPILE)
-        said = _run(place, EXPLORE, within_s)
+        _run(place, [*COMPILE, "-O0"] if brief else COMPILE)
+        said = _run(place, [*EXPLORE, "-w20"] if brief else EXPLORE, within_s)
         errors, states = re.search(r"errors: (\d+)", said), re.search(r"(\d+(?:\.\d+e\+\d+)?) states, stored", said)
         if errors is None or states is None or "max search depth too small" in said or "out of memory" in said:
             raise RuntimeError(f"spin did not come to an end with {' '.join(words)}:\n{said}")

@@ -25,5 +25,5 @@ def test_the_model_breaks_when_a_guard_is_left_out(guard: str) -> None:
 
 def test_exploring_finds_what_is_on_record() -> None:
     least = {**SMALL, "VERSIONS": 1, "CRASHES": 0, "BALLOTS": 1}
-    assert not explore(least).failed
-    assert explore(GUARDS["PERMIT"][1], "PERMIT").failed
+    assert not explore(least, brief=True).failed
+    assert explore(GUARDS["PERMIT"][1], "PERMIT", brief=True).failed
