@@ -2,6 +2,7 @@
 
 test_mutants.py takes rules out, hunt.py guards. Each raises AssertionError (Broken is one) when something is wrong.
 """
+from functools import partial
 from typing import Callable, Optional, Tuple
 
 from simulation.drawn.faults import Storm
@@ -15,10 +16,9 @@ def three(seed: int = 1) -> World:
     return World(seed).nodes("n1", "n2", "n3").group("web", on="n1").group("db", on="n2")
 
 
-def storms() -> None:
-    """Seeds of the random test, shorter."""
-    for seed in range(6):
-        trial(seed, storm_s=60.0, every_s=2.0)
+def storms(first: int = 0) -> Tuple[Scenario, ...]:
+    """Seeds of the random test, shorter, each a scenario; `first` is the one that is known to hurt."""
+    return tuple(partial(trial, seed, storm_s=60.0, every_s=2.0) for seed in dict.fromkeys((first, *range(6))))
 
 
 def owner_cut_off() -> None:

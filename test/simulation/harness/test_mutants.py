@@ -6,6 +6,7 @@ passes with the rule in place, so it is the rule that is found missing and not t
 import importlib
 import re
 from dataclasses import dataclass
+from functools import lru_cache
 from pathlib import Path
 from typing import Any, Callable, Tuple
 
@@ -72,9 +73,9 @@ MUTANTS = [
     Mutant(1, "voters.counts", lambda named, life: True, (forgets_all, storms_of_memory)),
     Mutant(1, "paxos.merged", lambda kept, block: block, (storms_of_memory,)),
     Mutant(1, "join.is_restored", lambda *_: False, (put_back_as_a_whole,)),
-    Mutant(1, "paxos.newest", lambda blocks: None, (leader_dies_in_a_change, storms)),
-    Mutant(2, "authority.refuses_for", lambda *_: 0.0, (leader_cut_one_way, storms)),
-    Mutant(2, "authority.disk_free_at", lambda moved_at, _: moved_at, (disk_leader_cut_off, storms)),
+    Mutant(1, "paxos.newest", lambda blocks: None, (*storms(), leader_dies_in_a_change)),
+    Mutant(2, "authority.refuses_for", lambda *_: 0.0, (leader_cut_one_way, *storms())),
+    Mutant(2, "authority.disk_free_at", lambda moved_at, _: moved_at, (disk_leader_cut_off, *storms())),
     Mutant(2, "authority.outlasts", lambda *_: 0.0,
            (lambda: timeouts.test_what_a_disk_keeps_tells_of_a_longer_timeout_that_a_node_has_missed(0),)),
     Mutant(3, "lease.until", lambda sent_at, timeout_s, guard_s: sent_at + timeout_s + 1.0,
@@ -84,8 +85,8 @@ MUTANTS = [
            (lambda: pauses.test_a_leader_that_cannot_see_its_pause_gives_no_lease_that_outlasts_it(1.2, 0),)),
     Mutant(4, "lease.deadline", lambda *_: None, (owner_stalls,)),
     Mutant(4, "lease.deadline", lambda active, until, standing: until + 5 if active else None, (owner_stalls,)),
-    Mutant(5, "takeover.objection", lambda *_: None, (owner_cut_off, owner_freezes, storms)),
-    Mutant(5, "fencing.objection", lambda *_: None, (owner_freezes_with_a_dead_device, storms)),
+    Mutant(5, "takeover.objection", lambda *_: None, (*storms(first=2), owner_cut_off, owner_freezes)),
+    Mutant(5, "fencing.objection", lambda *_: None, (owner_freezes_with_a_dead_device, *storms())),
     Mutant(5, "proofs.key", lambda node, boot_id: (node, ""), (fenced_twice,)),
     Mutant(5, "proofs.leasable", lambda course: True, (barred_and_alive,)),
     Mutant(5, "fencing.refute", lambda *_: None, (device_of_another_host,)),
@@ -112,7 +113,7 @@ MUTANTS = [
     Mutant(9, "fork.gives_way", lambda *_: True, (forks,)),
     Mutant(9, "fork.held", lambda *_: {}, (answers_still,)),
     Mutant(9, "fork.owners", lambda *_: frozenset(), (doubled,)),
-    Mutant(12, "clocks.moved", lambda *_: 0.0, (owner_is_suspended, storms)),
+    Mutant(12, "clocks.moved", lambda *_: 0.0, (owner_is_suspended, *storms())),
     Mutant(13, "recovery.objection", lambda *_: None, (group_fails_at_home,)),
 ]
 
@@ -128,13 +129,19 @@ def test_a_core_without_the_rule_is_found_out(mutant: Mutant, monkeypatch: pytes
         patch.setattr(importlib.import_module(f"sundog.core.{ROOM[module]}.{module}"), function, mutant.broken)
         found = next((scenario for scenario in mutant.scenarios if breaks(scenario)), None)
     assert found is not None, f"nothing misses {mutant.function}"
-    found()
+    passes(found)
 
 
 def test_the_page_names_what_is_taken_out() -> None:
     page = (Path(__file__).parents[3] / "docs/safety.md").read_text(encoding="utf-8")
     last = re.findall(r"^\| \d+ .*\| (.+) \|$", page, re.MULTILINE)
     assert {name for names in last for name in names.split(", ")} == {mutant.function for mutant in MUTANTS}
+
+
+@lru_cache(maxsize=None)
+def passes(scenario: Scenario) -> None:
+    """With the whole core; once, though it may find several mutants."""
+    scenario()
 
 
 def breaks(scenario: Scenario) -> bool:
