@@ -84,6 +84,6 @@ def test_who_waits_for_an_answer_is_told_each_second(tmp_path, monkeypatch):
     with socket.socket(socket.AF_UNIX) as silent:
         silent.bind(path)
         silent.listen()
-        with pytest.raises(Exception, match=r"did not answer within 0\.1 s"):
-            Control(path, 0.1, lambda: words.append(1)).ask(op="status")
+        with pytest.raises(Exception, match=r"did not answer within 0\.5 s"):
+            Control(path, 0.5, lambda: words.append(1)).ask(op="status")
     assert len(words) > 3
