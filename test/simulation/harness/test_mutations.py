@@ -6,15 +6,16 @@ import pytest
 
 from simulation import verdicts
 from simulation.mutations import MUTATIONS
-from simulation.mutations.mutation import Mutation
 
 TOP = Path(__file__).parents[3]
 PAGE = TOP / "test/simulation/mutations/mutants.md"
 
 
-@pytest.mark.parametrize("mutation", MUTATIONS, ids=lambda one: one.name[:80])
-def test_a_guard_that_is_taken_out_is_there_and_leaves_a_module(mutation: Mutation) -> None:
-    ast.parse(mutation.applied((TOP / "lib" / "sundog" / "core" / f"{mutation.module}.py").read_text()))
+@pytest.mark.parametrize("module", sorted({one.module for one in MUTATIONS}))
+def test_a_guard_that_is_taken_out_is_there_and_leaves_a_module(module: str) -> None:
+    text = (TOP / "lib" / "sundog" / "core" / f"{module}.py").read_text()
+    for mutation in (one for one in MUTATIONS if one.module == module):
+        ast.parse(mutation.applied(text), mutation.name)
 
 
 def test_no_two_mutants_have_one_name() -> None:
