@@ -23,7 +23,9 @@ class Timeline:
         if not self._due or self._due[-1] > until:
             self.now = max(self.now, until)
             return False
-        self.now = max(self.now, self._due.pop())
+        due = self._due.pop()
+        if due > self.now:
+            self.now = due
         call, args = self._calls.pop()
         call(*args)
         return True
@@ -37,7 +39,8 @@ class Clock:
         self._stopped_at = float("inf")                 # true time
 
     def read(self) -> float:
-        return self.offset + self.rate * min(self.timeline.now, self._stopped_at)
+        now = self.timeline.now
+        return self.offset + self.rate * (now if now < self._stopped_at else self._stopped_at)
 
     @property
     def stands(self) -> bool:

@@ -26,6 +26,7 @@ class Host:
         self.power = self.frozen = False
         self.barred = False                             # its disks refuse what it writes; its addresses are its own
         self.boot = 0                                   # grows at every power-on and power-off
+        self.boot_id = f"{key}.0"
         self.booted_at = float("-inf")                  # true time
         self.incarnation = 0                            # on disk
         self.ran_in = 0                                 # the boot in which the daemon was started last
@@ -70,9 +71,9 @@ class Host:
 
     # ---- power
 
-    @property
-    def boot_id(self) -> str:
-        return f"{self.key}.{self.boot}"
+    def _next_boot(self) -> None:
+        self.boot += 1
+        self.boot_id = f"{self.key}.{self.boot}"
 
     @property
     def unfit(self) -> Dict[str, str]:
@@ -116,7 +117,7 @@ class Host:
         if self.power:
             return
         self.power, self.left = True, ""
-        self.boot += 1
+        self._next_boot()
         self.clock.offset = self.world.random.uniform(0, 1e5)
         self.smf, self.monitor = Smf(self), Monitor(self)
         for group in active:
@@ -134,7 +135,7 @@ class Host:
         self.power = self.frozen = self.barred = False
         self.clock.go_on()
         self.lease_gone_at, self.woke_at, self._dozed_s = float("inf"), float("-inf"), 0.0
-        self.boot += 1
+        self._next_boot()
         self.deadline, self.smf = None, None
         self._held.clear()
         self.world.down(self, groups)

@@ -40,6 +40,7 @@ class Machine(Host):
         self.fuse: Optional[Tuple[int, Callable[["Machine"], None]]] = None
         self._stale_step = False                        # what is left of a step was decided before a pause
         self._effects: Deque[Effect] = deque()
+        self._stores = 0                                # how many of them are a Store
         self._carrying = self._taking = False
         self._held_daemon: Deque[Call] = deque()
         self._permits: Dict[int, Tuple[str, str, PermitAnswer]] = {}
@@ -137,7 +138,7 @@ class Machine(Host):
 
     def _take_held(self) -> None:
         """What waited, one after the other; what comes of it waits its turn."""
-        if self._taking:
+        if self._taking or not self._held_daemon:
             return
         self._taking = True
         while self._held_daemon and not self._effects and not self.frozen and not self.stalled \
@@ -175,7 +176,11 @@ class Machine(Host):
             self._held_daemon.appendleft((self.happen, (event,)))
             event = events.ClockJumped(by_s)
         self.world.steps += 1
-        self._effects.extend(self.world.guarded(self, self.node, now, event))
+        self._stores = 0
+        for effect in self.world.guarded(self, self.node, now, event):
+            self._effects.append(effect)
+            if type(effect) is effects.Store:
+                self._stores += 1
         self._follow_timing(self.node)
         self._carry_out()
         self._end_step(now)
@@ -225,7 +230,8 @@ class Machine(Host):
         if self.node is None:
             return
         now = self.clock.read()
-        self._wake = self.clock.true(max(self.node.wake_at(now), now + _SHORTEST_TICK_S))
+        wake_at, soonest = self.node.wake_at(now), now + _SHORTEST_TICK_S
+        self._wake = self.clock.true(wake_at if wake_at > soonest else soonest)
         if self._wake < self._tick_due:
             self._tick_due = self._wake
             self.world.timeline.at(self._wake, self._tick, self.run, self._wake)
@@ -288,7 +294,7 @@ class Machine(Host):
         self._arm_failfast()
 
     def _send(self, effect: effects.Send) -> None:
-        if any(type(one) is effects.Store for one in self._effects):
+        if self._stores:
             self.world.invariants.fail("I3", f"{self.key} sends {effect.body} before what it says is durable")
         self.world.wire.send(self, effect.to, effect.body)
 
@@ -297,6 +303,7 @@ class Machine(Host):
 
     def _store(self, effect: effects.Store) -> None:
         before, self.stored = self.stored, effect.stored
+        self._stores -= 1
         self.world.invariants.stored(self, before)
         if self.world.store_s:
             self.stalled = True
