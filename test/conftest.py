@@ -1,9 +1,10 @@
 """What holds for every test."""
+import fcntl
 import gc
 import os
 import sys
 from pathlib import Path
-from typing import List
+from typing import Any, Generator, List
 
 import pytest
 from hypothesis import settings
@@ -22,8 +23,12 @@ if "LC_ALL" in os.environ:
     os.environ["LC_CTYPE"] = os.environ.pop("LC_ALL")
 os.environ["LC_MESSAGES"] = "C"
 
+# Most of what tests make is gone by itself before the collector looks at it.
+gc.set_threshold(20000)
+
 # How long an example takes says more of the machine's load than of the code.
 settings.register_profile("untimed", deadline=None)
+settings.register_profile("quick", deadline=None, max_examples=25)
 settings.load_profile("untimed")
 
 
@@ -34,9 +39,23 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption("--shuffle", type=int, metavar="SEED", help="conformance: run the cases in a random order")
 
 
+@pytest.hookimpl(hookwrapper=True)
+def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, Any, None]:
+    """Workers take turns at a file: the first compiles it and what it imports, the others find the bytecode."""
+    if not isinstance(collector, pytest.Module) or not hasattr(collector.config, "workerinput"):
+        yield
+        return
+    with collector.path.open("rb") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
+    gc.freeze()
+
+
 def pytest_collection_modifyitems(items: List[pytest.Item]) -> None:
     """Labs first, whose files take longest: what is short fills the rest of the time on every worker."""
-    items.sort(key=lambda item: next((at for at, part in enumerate(ORDER) if HERE / part in item.path.parents), 0))
+    ranks = {path: next((at for at, part in enumerate(ORDER) if HERE / part in path.parents), 0)
+             for path in {item.path for item in items}}
+    items.sort(key=lambda item: ranks[item.path])
 
 
 @pytest.fixture(scope="module", autouse=True)

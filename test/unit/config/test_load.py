@@ -1,8 +1,10 @@
 """A cluster.yaml becomes a Cluster, or every mistake in it is said with its place."""
+import copy
 from pathlib import Path
 from typing import Dict, List, Mapping, NamedTuple, Optional, Tuple
 
 import pytest
+import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -321,6 +323,7 @@ def test_a_file_with_a_byte_order_mark_is_read(tmp_path: Path) -> None:
     assert load(str(tmp_path / "c.yaml"), TYPES).name == "shop"
 
 
+@pytest.mark.slow
 def test_a_long_chain_of_needs_is_no_cycle_and_needs_no_recursion() -> None:
     chain = "".join(f"      r{i}: {{type: zpool, pool: p{i}, needs: [r{i + 1}]}}\n" for i in range(1500))
     text = GOOD.split("groups:")[0] + f"groups:\n  g:\n    nodes: [n1, n2]\n    resources:\n{chain}"
@@ -334,6 +337,8 @@ WORDS = st.sampled_from(
      "addresses", "zone", "config", "fence", "votes", "floating-ip", "address"])
 VALUES = st.recursive(WORDS | st.text(max_size=8), lambda inner: st.lists(inner, max_size=4)
                       | st.dictionaries(WORDS, inner, max_size=6), max_leaves=30)
+GOOD_TREE = yaml.safe_load(GOOD)
+DUMPER = getattr(yaml, "CSafeDumper", yaml.SafeDumper)
 
 
 @given(st.text() | st.text(alphabet="{}[]:,-?&*!|>'\"%#@` \n\tab1~\\U", max_size=80))
@@ -342,18 +347,18 @@ def test_any_text_is_read_or_refused_and_nothing_else_is_raised(text: str) -> No
     said(text)
 
 
+@pytest.mark.slow
 @given(VALUES)
 @settings(max_examples=300)
 def test_any_yaml_is_read_or_refused_and_nothing_else_is_raised(value: object) -> None:
-    import yaml
-    said(yaml.safe_dump(value))
+    said(yaml.dump(value, Dumper=DUMPER))
 
 
+@pytest.mark.slow
 @given(st.data())
 @settings(max_examples=200)
 def test_the_good_file_with_any_value_swapped_is_read_or_refused(data: st.DataObject) -> None:
-    import yaml
-    tree = yaml.safe_load(GOOD)
+    tree = copy.deepcopy(GOOD_TREE)
     at = tree
     while True:
         key = data.draw(st.sampled_from(sorted(at) if isinstance(at, dict) else range(len(at))))
@@ -362,7 +367,7 @@ def test_the_good_file_with_any_value_swapped_is_read_or_refused(data: st.DataOb
             continue
         at[key] = data.draw(VALUES)
         break
-    said(yaml.safe_dump(tree))
+    said(yaml.dump(tree, Dumper=DUMPER))
 
 
 def test_one_node_with_a_vote_disk_is_told_to_add_a_node() -> None:
