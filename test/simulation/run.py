@@ -110,8 +110,8 @@ def arguments_of(argv: Optional[Sequence[str]] = None) -> argparse.Namespace:
     return parser.parse_args(argv)
 
 
-def main() -> int:
-    arguments = arguments_of()
+def main(argv: Optional[Sequence[str]] = None) -> int:
+    arguments = arguments_of(argv)
     if arguments.replay is not None:
         return replay_file(arguments.replay)
     began = time.perf_counter()

@@ -1,0 +1,24 @@
+"""Tests of the simulation and then its hours of storms, by one process: PyPy compiles the core once for both.
+
+usage: test/pypy -m simulation.harness.together HOURS PATH…
+"""
+import signal
+import sys
+from pathlib import Path
+
+import pytest
+
+from simulation import run
+
+
+def main(hours: str, *paths: str) -> int:
+    # Without test/conftest.py, which needs Hypothesis. In spare time a test may have to wait long for a processor.
+    failed = pytest.main(["-q", "-p", "no:cacheprovider", "--timeout", "3000",
+                          "--confcutdir", str(Path(run.__file__).parent), *paths])
+    signal.signal(signal.SIGTERM, signal.default_int_handler)       # or its two processes would be left behind
+    broken = run.main(["--hours", hours, "--jobs", "2"])
+    return int(failed) or broken
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))
