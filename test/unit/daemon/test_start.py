@@ -5,6 +5,8 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 LIB = str(Path(__file__).parents[3] / "lib")
 
 

@@ -11,6 +11,8 @@ from sundog.rehearsal.trial import Trial
 from sundog.resource import parameters
 from unit.two_nodes import TWO, WITNESS
 
+pytestmark = pytest.mark.slow
+
 WEB = "groups:\n  web: {nodes: [n1, n2], resources: {app: {type: exec, start: /bin/app}}}\n"
 ADDRESS = WEB.replace("exec, start: /bin/app", "floating-ip, address: 10.0.0.9/24")
 DISK = TWO + "quorum: {holders: {d1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}\n"

@@ -8,6 +8,8 @@ from typing import Any, Sequence
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 LIB = str(Path(__file__).parents[3] / "lib")
 SUNDOG = [sys.executable, "-m", "sundog.cli.main"]
 WITNESS = [sys.executable, "-m", "sundog.daemon.start", "--witness", "--check", "--config"]
