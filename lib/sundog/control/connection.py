@@ -5,7 +5,6 @@ Only the C halves of socket and json are imported: with the Python halves a grou
 from __future__ import annotations
 
 import _socket
-from _json import encode_basestring_ascii, make_encoder, make_scanner
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -36,8 +35,13 @@ def _not_json(value: object) -> None:
     raise TypeError(f"a {type(value).__name__} cannot be sent as JSON")
 
 
-_scan = make_scanner(_Decoding)             # type: ignore[arg-type]
-_encode = make_encoder(None, _not_json, encode_basestring_ascii, None, ": ", ", ", False, False, True)
+try:
+    from _json import encode_basestring_ascii, make_encoder, make_scanner
+    _scan: Any = make_scanner(_Decoding)    # type: ignore[arg-type]
+    _encode: Any = make_encoder(None, _not_json, encode_basestring_ascii, None, ": ", ", ", False, False, True)
+except ImportError:                         # PyPy, under which the simulation runs
+    import json
+    _scan, _encode = json.JSONDecoder().raw_decode, json.JSONEncoder().iterencode
 
 
 def line_of(request: dict[str, Any]) -> bytes:
