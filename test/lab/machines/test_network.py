@@ -14,6 +14,7 @@ heard = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
 heard.bind((sys.argv[1], 9999))
 heard.settimeout(1)
 print("listening", flush=True)
+sys.stdin.read()
 try:
     print(heard.recv(100).decode())
 except OSError:
@@ -40,10 +41,11 @@ def lab(hosts: Lab) -> Lab:
 def word(lab: Lab, source: str, target: str, address: str) -> str:
     """What `target` hears when `source` sends one datagram to that address of it."""
     python = ["/usr/bin/python3", "-IS", "-c"]
-    with lab.popen(target, [*python, COUNT, address], stdout=-1) as listener:
-        assert listener.stdout is not None
+    with lab.popen(target, [*python, COUNT, address], stdin=-1, stdout=-1) as listener:
+        assert listener.stdin is not None and listener.stdout is not None
         assert listener.stdout.readline() == b"listening\n"
         lab.exec(source, [*python, SEND, address])
+        listener.stdin.close()          # its second begins now: a busy machine takes longer to start the sender
         return str(listener.stdout.readline().decode().strip())
 
 
@@ -77,8 +79,8 @@ def test_two_hosts_cut_from_each_other_still_reach_the_client(lab: Lab) -> None:
 
 def test_cut_one_way_a_host_hears_but_is_not_heard(lab: Lab) -> None:
     lab.cut("n1", "private", one_way=True)
+    assert word(lab, "n2", "n1", "192.168.7.1") == "word"      # first: n2 forgets a neighbour that answers no ARP
     assert word(lab, "n1", "n2", "192.168.7.2") == "nothing"
-    assert word(lab, "n2", "n1", "192.168.7.1") == "word"
 
 
 def test_a_cut_outlives_a_boot(lab: Lab) -> None:
