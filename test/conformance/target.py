@@ -61,7 +61,7 @@ class Target:
         deadline = time.monotonic() + within_s
         while (said := self.run(test)).status != 0:
             assert time.monotonic() < deadline, f"waited in vain for: {test}\nlast: {said.out}{said.err}"
-            time.sleep(0.05)
+            time.sleep(0.1)
 
     # ---- services
 

@@ -24,8 +24,6 @@ CLUSTER = "/etc/sundog/cluster.yaml"
 class Asked(Site):
     """A site that is asked without commands: one that is typed again and again costs more than the cluster itself."""
 
-    asks_each_s = 0.25
-
     def __init__(self, lab: Lab) -> None:
         super().__init__(lab, tuple(lab.spec.nodes))
         self.remember()

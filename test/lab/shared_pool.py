@@ -61,7 +61,7 @@ class Hosts:
         deadline = time.monotonic() + within_s
         while not holds():
             assert time.monotonic() < deadline, f"waited in vain for {what}"
-            time.sleep(0.05)
+            time.sleep(0.15)
 
     def state(self, node: str) -> str:
         rows = self.sh(node, "zoneadm list -cp").splitlines()

@@ -104,7 +104,7 @@ class Host:
         deadline = time.monotonic() + within_s
         while not holds():
             assert time.monotonic() < deadline, f"waited in vain for {what}"
-            time.sleep(0.005)
+            time.sleep(0.03)
 
     def state(self, name: str) -> str:
         return self.run("svcs", "-Ho", "state", f"site/{name}").out.strip()

@@ -39,7 +39,7 @@ def until(holds: Callable[[], bool], what: str, within_s: float = 20.0) -> None:
     deadline = time.monotonic() + within_s
     while not holds():
         assert time.monotonic() < deadline, f"waited in vain for {what}"
-        time.sleep(0.05)
+        time.sleep(0.15)
 
 
 def answers(lab: Lab, where: str, address: str) -> bool:

@@ -36,7 +36,7 @@ class Site:
         until = time.monotonic() + within_s
         while not claim():
             assert time.monotonic() < until
-            time.sleep(0.05)
+            time.sleep(0.15)
 
     def leave(self, node: str, zone: str) -> None:
         """Stop the zone, and its pool."""

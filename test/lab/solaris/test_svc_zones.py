@@ -37,7 +37,7 @@ class Node:
         deadline = time.monotonic() + 60
         while not test():
             assert time.monotonic() < deadline, f"waited in vain for {what}: {self.instance()}, {self.zone()}"
-            time.sleep(0.05)
+            time.sleep(0.15)
 
     def reaches(self, state: str) -> None:
         self.until(lambda: self.instance() == state, state)
