@@ -133,9 +133,9 @@ class Family:
 
     def names(self) -> Tuple[str, ...]:
         """A type for each file, with '-' for '_'; what they share lies in folders of its own."""
-        from pkgutil import iter_modules
-        found = iter_modules(_imported(self.package).__path__)
-        return tuple(sorted(one.name.replace("_", "-") for one in found if not one.ispkg))
+        files = {name for folder in _imported(self.package).__path__ for name in os.listdir(folder)}
+        stems = (name[:-3] for name in files if name.endswith(".py") and name != "__init__.py")
+        return tuple(sorted(stem.replace("_", "-") for stem in stems if stem and "." not in stem))
 
     def module(self, name: str) -> Any:
         """The file of a type. Raises ConfigProblem if there is none, SundogError if it is defective."""

@@ -3,6 +3,7 @@
 `python -m` looks there first, and -P, which forbids it, is not known before Python 3.11. runpy is not used: its own
 imports take as long as Python's start.
 """
+import gc
 import sys
 from os.path import abspath, dirname
 
@@ -25,4 +26,7 @@ if __name__ == "__main__":
     sys.path.insert(0, dirname(dirname(abspath(__file__))))
     module = sys.argv[2]
     del sys.argv[1:3]
-    run(module)
+    try:
+        run(module)
+    finally:
+        gc.freeze()                     # or Python searches all modules for garbage, several times, as it ends

@@ -9,7 +9,6 @@ Every move waits for these processes, so a group's own method imports neither ty
 """
 from __future__ import annotations
 
-import gc
 import os
 import sys
 import time
@@ -208,6 +207,4 @@ def main(arguments: Sequence[str], control: str = CONTROL) -> int:
 
 
 if __name__ == "__main__":
-    ended = main(sys.argv[1:])
-    gc.freeze()                         # SMF waits while Python looks for garbage at its end
-    sys.exit(ended)
+    sys.exit(main(sys.argv[1:]))

@@ -42,11 +42,21 @@ COMMANDS.update({f"usr/sbin/{name}": "useradd" for name in ("useradd", "usermod"
 #: Commands that only nodes of one platform have.
 PLATFORM_COMMANDS = {"solaris": {"usr/sbin/svcbundle": "svcbundle", "usr/sbin/netadm": "netadm"}}
 
+#: A fifth of a command's time would go to collecting garbage and to taking Python apart.
 LAUNCHER = """#!{python} -IS
-import sys
+import gc, posix, sys
+gc.disable()
 sys.path.insert(0, "/usr/lib/sunlab/lib")
 from sunlab.commands.{name} import main
-sys.exit(main(sys.argv[1:]))
+gc.freeze()
+gc.enable()
+status = main(sys.argv[1:])
+try:
+    sys.stdout.flush()
+    sys.stderr.flush()
+except (OSError, ValueError, AttributeError):
+    sys.exit(status)
+posix._exit(status)
 """
 
 
