@@ -61,7 +61,7 @@ def layout(folder: Path, name: str, net: int, nodes: Tuple[str, ...], quorum: st
 class Site:
     """`group`: the one whose owner is asked for."""
 
-    asks_each_s = 0.25
+    asks_each_s = 0.1
 
     def __init__(self, lab: Lab, nodes: Tuple[str, ...], group: str = "tcp") -> None:
         self.lab, self.nodes, self.group = lab, nodes, group
