@@ -2,7 +2,6 @@
 
 usage: test/pypy -m simulation.harness.together HOURS PATH…
 """
-import signal
 import sys
 from pathlib import Path
 
@@ -12,11 +11,10 @@ from simulation import run
 
 
 def main(hours: str, *paths: str) -> int:
-    # Without test/conftest.py, which needs Hypothesis. In spare time a test may have to wait long for a processor.
+    # Without test/conftest.py, which needs Hypothesis. Beside the labs a test may have to wait long for a processor.
     failed = pytest.main(["-q", "-p", "no:cacheprovider", "--timeout", "3000",
                           "--confcutdir", str(Path(run.__file__).parent), *paths])
-    signal.signal(signal.SIGTERM, signal.default_int_handler)       # or its two processes would be left behind
-    broken = run.main(["--hours", hours, "--jobs", "2"])
+    broken = run.main(["--hours", hours, "--jobs", "1"])
     return int(failed) or broken
 
 
