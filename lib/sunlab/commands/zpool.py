@@ -5,7 +5,7 @@ import os
 import posix
 import sys
 
-from sunlab import platform
+from sunlab import getopt, platform
 from sunlab.fs import table
 from sunlab.storage import devices, mounts, multihost, shares, words
 
@@ -38,21 +38,13 @@ def run(*argv: str, program: str = REAL) -> Done:
 
 def options(argv: list[str], flags: str, valued: str) -> tuple[dict[str, list[str]], list[str]] | str:
     """As getopt(3C); the letter that is wrong as text."""
+    try:
+        pairs, rest = getopt.getopt(argv, flags + "".join(f"{letter}:" for letter in valued))
+    except getopt.GetoptError as wrong:
+        return wrong.opt
     found: dict[str, list[str]] = {}
-    rest = list(argv)
-    while rest and rest[0].startswith("-") and len(rest[0]) > 1:
-        word = rest.pop(0)[1:]
-        if word == "-":
-            break
-        while word:
-            letter, word = word[0], word[1:]
-            if letter in valued and (word or rest):
-                found.setdefault(letter, []).append(word or rest.pop(0))
-                word = ""
-            elif letter in flags:
-                found.setdefault(letter, []).append("")
-            else:
-                return letter
+    for option, value in pairs:
+        found.setdefault(option[1], []).append(value)
     return found, rest
 
 

@@ -3,6 +3,8 @@ from __future__ import annotations
 
 import sys
 
+from sunlab import getopt
+
 FORM = "see the manual page"
 
 
@@ -20,24 +22,12 @@ class Usage(Exception):
 
 def options(words: list[str], with_value: str, flags: str) -> tuple[dict[str, str], list[str]]:
     """Single letters, their values, and the operands. Raises Usage."""
-    found: dict[str, str] = {}
-    rest = list(words)
-    while rest and rest[0].startswith("-") and len(rest[0]) > 1:
-        word = rest.pop(0)[1:]
-        if word == "-":
-            break
-        while word:
-            letter, word = word[0], word[1:]
-            if letter in with_value:
-                if not word and not rest:
-                    raise Usage(FORM, f"option '-{letter}' requires a value")
-                found[letter] = word or rest.pop(0)
-                word = ""
-            elif letter in flags:
-                found[letter] = ""
-            else:
-                raise Usage(FORM, f"unrecognized option '-{letter}'")
-    return found, rest
+    try:
+        pairs, rest = getopt.getopt(words, flags + "".join(f"{letter}:" for letter in with_value))
+    except getopt.GetoptError as wrong:
+        raise Usage(FORM, f"option '-{wrong.opt}' requires a value" if wrong.opt in with_value
+                    else f"unrecognized option '-{wrong.opt}'") from None
+    return {option[1]: value for option, value in pairs}, rest
 
 
 def escaped(values: list[str]) -> str:
