@@ -71,7 +71,8 @@ def stopped_within_s(p: Params) -> int:
 
 def in_smf(p: Params) -> Mapping[str, Mapping[str, str]]:
     """Its stop method: its command, or SMF's own :kill of the contract."""
-    from sundog.resource.parts.instances import method_line, quoted
+    from sundog.resource.parts.instances import method_line
+    from sundog.solaris.smf import quoted
     command = ":kill" if p.stop is None else method_line("exec", "stop")
     return {"stop method": {"type": "astring: method", "exec": f"astring: {quoted(command)}",
                             "timeout_seconds": f"count: {stopped_within_s(p)}"}}

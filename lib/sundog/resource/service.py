@@ -34,7 +34,7 @@ def in_smf(p: Params) -> Mapping[str, Mapping[str, str]]:
     what disables it.
     """
     return {"service dependency": {"grouping": "astring: optional_all", "restart_on": "astring: error",
-                                   "type": "astring: service", "entities": f'fmri: "{p.fmri}"'}}
+                                   "type": "astring: service", "entities": f"fmri: {smf.quoted(p.fmri)}"}}
 
 
 def start(host: Host, p: Params, permit: Permit) -> None:

@@ -104,6 +104,11 @@ def _valued(text: str) -> Dict[str, str]:
     return {row[0].partition("/:properties/")[0]: unquoted(row[2]) for row in rows if len(row) == 3}
 
 
+def quoted(value: str) -> str:
+    """A value in double quotes, as svccfg reads it."""
+    return '"' + value.replace("\\", "\\\\").replace('"', '\\"') + '"'
+
+
 def unquoted(value: str) -> str:
     """Without the backslashes by which svcprop keeps a value from the shell."""
     import shlex

@@ -10,7 +10,8 @@ from hypothesis import strategies as st
 from sundog.config.load import parse
 from sundog.config.model import Cluster
 from sundog.resource import module, parameters
-from sundog.resource.parts.instances import batch, method_line, quoted
+from sundog.resource.parts.instances import batch, method_line
+from sundog.solaris.smf import quoted
 from sundog.words import decoded, encoded, made, pairs
 
 TEXT = """

@@ -13,6 +13,7 @@ from sundog.kinds import CARRIED
 from sundog.resource import hook, module, trait
 from sundog.solaris import smf
 from sundog.solaris.run import Run
+from sundog.solaris.smf import quoted
 from sundog.words import encoded, text_of
 
 METHOD = "/lib/svc/method/sundog-resource"
@@ -147,8 +148,3 @@ def method_line(type_name: str, method: str) -> str:
     """The command of a method as the manifest of its type has it, with svc.startd's tokens."""
     keys = ("group", "resource", *(() if type_name == "group" else names(type_name)))
     return f"{METHOD} {type_name} {method} " + " ".join(f"{key}=%{{sundog/{key}}}" for key in keys)
-
-
-def quoted(value: str) -> str:
-    """A value in double quotes, as svccfg reads it."""
-    return '"' + value.replace("\\", "\\\\").replace('"', '\\"') + '"'
