@@ -1,9 +1,9 @@
 """A lab of two hosts that share one disk, and a client on their network; and a zone on a pool of that disk."""
 import os
-import time
 from pathlib import Path
 from typing import Callable, List
 
+from lab.two_hosts import until
 from sunlab.lab import Lab
 from sunlab.smf.client import call
 
@@ -58,10 +58,7 @@ class Hosts:
         return done.stderr.strip()
 
     def until(self, holds: Callable[[], bool], what: str, within_s: float = 20.0) -> None:
-        deadline = time.monotonic() + within_s
-        while not holds():
-            assert time.monotonic() < deadline, f"waited in vain for {what}"
-            time.sleep(0.15)
+        until(holds, what, within_s)
 
     def state(self, node: str) -> str:
         rows = self.sh(node, "zoneadm list -cp").splitlines()

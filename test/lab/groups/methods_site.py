@@ -1,8 +1,8 @@
 """Lab hosts on which a test runs the SMF methods of resources itself."""
-import time
 from pathlib import Path
 from typing import Callable, Optional, Sequence
 
+from lab.two_hosts import until
 from sundog.solaris.run import Done
 from sundog.solaris.smf import SVCCFG
 from sunlab.lab import Lab
@@ -33,10 +33,7 @@ class Site:
         return Done(tuple(argv), done.returncode, done.stdout, done.stderr, False, 0.0)
 
     def until(self, claim: Callable[[], bool], within_s: float = 20.0) -> None:
-        until = time.monotonic() + within_s
-        while not claim():
-            assert time.monotonic() < until
-            time.sleep(0.15)
+        until(claim, "a claim on the site", within_s)
 
     def leave(self, node: str, zone: str) -> None:
         """Stop the zone, and its pool."""
