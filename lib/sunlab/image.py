@@ -103,7 +103,7 @@ def _install_lab(image: Path) -> None:
 
 
 def _add_door_client(image: Path) -> None:
-    """Where there is a compiler, the most frequent commands start as fast as on Solaris: see smf/client.c."""
+    """Where there is a compiler, the most frequent commands start no Python: see smf/client.c."""
     client = image / "usr/lib/sunlab/door-client"
     if not shutil.which("gcc") or not os.path.exists("/usr/include/stdio.h"):
         return

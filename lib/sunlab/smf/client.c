@@ -1,5 +1,5 @@
 /* svcs, svcprop and svcadm in their plain form: one question at the door of svc.startd (door.py), and its answer.
- * They take a tenth of the time of client.py, to which all else is left: zones, waiting, words beyond ASCII. */
+ * They spare a start of Python. All else is left to client.py: zones, waiting, words beyond ASCII. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <limits.h>
