@@ -7,6 +7,8 @@ once; just before the node beats, so that what came until then counts in that be
 _SOON, _BEFORE, _PAUSE = 0.06, 0.025, 0.5       # of a beat
 _MANY = 14                              # wake-ups in a beat: from here on looking is cheaper
 _FEW = 10                               # datagrams in a beat: so few, or less, cost less when they wake us
+#: A longer beat counts as this: fewer looks would save next to nothing, and each change of the ledger waits for two.
+_LONGEST_BEAT_S = 0.4
 _NEVER = float("-inf")
 
 
@@ -14,12 +16,13 @@ class Pace:
     """`polls`: look at `look_at`, and do not be woken. Instants are seconds of one monotonic clock."""
 
     def __init__(self, beat_s: float) -> None:
-        self.polls, self._beat_s = False, beat_s
+        self.polls = False
+        self.retime(beat_s)
         self._since = self._wrote_at = self._beats_at = _NEVER
         self._count = 0                 # of wake-ups, or of datagrams found, since then
 
     def retime(self, beat_s: float) -> None:
-        self._beat_s = beat_s
+        self._beat_s = min(beat_s, _LONGEST_BEAT_S)
 
     def wrote(self, now: float) -> None:
         """A vote holder was written to."""

@@ -48,6 +48,12 @@ def test_it_looks_soon_after_a_write_and_just_before_the_next() -> None:
         assert 0.005 < first < 0.02 and 0.19 < last < BEAT_S
 
 
+def test_a_long_timeout_does_not_make_a_change_of_the_ledger_wait_long() -> None:
+    pace = Pace(2.0)
+    assert not wake(pace, rate=20, seconds=10)
+    assert wake(pace, rate=370, seconds=1, begin=10.0) and pace.look_at(11.0) <= 11.2
+
+
 def test_it_is_woken_again_once_it_finds_little_for_a_while_but_not_for_one_empty_look() -> None:
     pace = leader()
     assert pace.looked(0.27, 0) and pace.looked(0.34, 5)
