@@ -21,7 +21,8 @@ from sunlab.demo.shop import status, wait_for  # noqa: E402
 from sunlab.lab import Lab  # noqa: E402
 from sunlab.measure.cost import cpu_s, resident_mb  # noqa: E402
 
-DAEMONS = {"sundog.daemon.start": "sundogd", "sundog.failfast.main": "failfast", "svc.startd": "svc.startd"}
+DAEMONS = {"sundog.daemon.start": "sundogd", "sundog.failfast.main": "failfast",
+           "sundog.monitord.main": "monitord", "svc.startd": "svc.startd"}
 
 
 def lay_out(folder: Path, nodes: List[str], timeout: str) -> Path:

@@ -50,7 +50,7 @@ class Sundog:
         wait_for(f"{host} back in Sundog", lambda: shop.status(self.lab, other)["nodes"][host]["state"] == "up")
 
     def daemons(self, host: str) -> List[int]:
-        return pids(self.lab, host, "sundog.daemon.")
+        return pids(self.lab, host, "-m\0sundog.")
 
     def close(self) -> None:
         """The lab ends them."""
