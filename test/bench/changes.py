@@ -1,12 +1,14 @@
 """How long a change to 200 groups takes on eight lab hosts: PYTHONPATH=test python test/bench/changes.py
 
-Each figure runs from typing `sundog apply --yes` until it has returned and every host has the configuration in force.
+Times run from typing `sundog apply --yes`: until the last host has the configuration in force, by its journal, and
+until the command has returned, which waits for all that it has restarted or added to be online.
 """
 import argparse
 import os
 import tempfile
 import time
 from contextlib import suppress
+from datetime import datetime
 from pathlib import Path
 
 from lab.site import Site, layout
@@ -44,15 +46,23 @@ def at_rest(site, offline):
     return states == {"offline" if offline else "online"} and all(site.status(one).get("lease_s") for one in site.nodes)
 
 
+def in_force_at(site, node, version):
+    """By the wall clock, which the lab's hosts share; None: not yet."""
+    return next((datetime.fromisoformat(entry["time"].replace("Z", "+00:00")).timestamp()
+                 for entry in site.control(node).log(1000, False)
+                 if f"configuration {version} is in force here" in entry["text"]), None)
+
+
 def measure(site, what, text):
     version = site.status("n1")["config_version"] + 1
     Path(f"/proc/{site.lab.pid('n1')}/root/var/tmp/new.yaml").write_text(text)
-    load, used_s, began_at = os.getloadavg()[0], cpu_s(site), time.monotonic()
+    load, used_s, began_at = os.getloadavg()[0], cpu_s(site), time.time()
     site.lab.exec("n1", ["sundog", "apply", "--yes", "/var/tmp/new.yaml"], check=True, timeout=900)
     for node in site.nodes:
-        site.until(f"{node} has it", lambda node=node: any(f"configuration {version} is in force here" in entry["text"]
-                                                           for entry in site.control(node).log(1000, False)), 300)
-    print(f"{what}: {time.monotonic() - began_at:.1f} s, {cpu_s(site) - used_s:.1f} s of CPU on all hosts "
+        site.until(f"{node} has it", lambda node=node: in_force_at(site, node, version), 300)
+    over_s, used_s = time.time() - began_at, cpu_s(site) - used_s
+    in_force_s = max(in_force_at(site, node, version) for node in site.nodes) - began_at
+    print(f"{what}: in force after {in_force_s:.1f} s, over after {over_s:.1f} s; {used_s:.1f} s of CPU on all hosts "
           f"({os.cpu_count()} cores, load {load:.1f} before)", flush=True)
 
 

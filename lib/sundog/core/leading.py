@@ -37,6 +37,10 @@ class Leading:
                 self.proposed = True                   # the ledger that this one carries on
                 self._begin_to_lead(now)
             leadership = self._state.leadership
+            if leadership is not None and leadership.questions and voting.leading(now):
+                fork = self._state.fork.view(voting.arbiter.absent)
+                leadership.answer_questions(leadership.view(now, self._state.cluster, self._peers, fork),
+                                            self._state.ledger)
             if leadership is None or voting.writer.busy or not voting.leading(now) \
                     or not (leadership.dirty or now >= leadership.plan_at):
                 return

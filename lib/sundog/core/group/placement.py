@@ -80,10 +80,11 @@ def alone(groups: Iterable[Group], nodes: Nodes, ledger: Ledger) -> Dict[str, st
         entry = ledger.groups.get(group.name, NEW)
         if nodes.held.get(group.name, "").startswith(whys.SUSPENDED):
             continue                    # an operator's wish, which the status tells once
+        if entry.state not in (STARTING, ONLINE) \
+                or not all(node == entry.owner or objection(group, node, nodes, ledger) for node in group.nodes):
+            continue
         standbys = [node for node in group.nodes if node != entry.owner]
-        if entry.state in (STARTING, ONLINE) and standbys \
-                and all(objection(group, node, nodes, ledger) for node in standbys) \
-                and not (group.rules.priority and _would_displace(group, nodes, ledger)):
+        if standbys and not (group.rules.priority and _would_displace(group, nodes, ledger)):
             verdicts = tuple(Candidate(node, objection(group, node, nodes, ledger) or "") for node in standbys)
             found[group.name] = " ".join(Placement(None, verdicts).reasons.split())
     return found

@@ -1,8 +1,9 @@
 """What the leader plans from, and what a plan is made of."""
 from dataclasses import dataclass, field
-from typing import Dict, List, Mapping, Set, Tuple
+from typing import Dict, List, Mapping, Optional, Set, Tuple
 
 from sundog.config.model import Cluster
+from sundog.core.group.load import Load
 from sundog.core.lead import fork as double
 from sundog.core.lead.holdups import Holdups
 from sundog.core.lead.proofs import Key, Proofs
@@ -36,6 +37,7 @@ class View:
     cold_start: ColdStart = field(default_factory=ColdStart)
     #: The inputs of the last placement that changed nothing.
     in_vain: List[object] = field(default_factory=list)
+    load: Optional[Load] = None         # of `cluster`, kept from plan to plan
 
     def earlier_leases_over(self, ledger: Ledger) -> bool:
         """Can no lease that an earlier leader granted be alive any more?"""

@@ -4,6 +4,7 @@ from typing import Dict, Iterable, List, Mapping, Optional, Tuple
 
 from sundog.config.model import Cluster
 from sundog.core.group import recovery
+from sundog.core.group.load import Load
 from sundog.core.lead import fencing, parting, plan
 from sundog.core.lead import told as changes
 from sundog.core.lead.draft import Draft, View
@@ -42,6 +43,8 @@ class Leadership:
         self.plan_at = now
         self._asking, self._out = asking, out
         self._asks: Dict[str, Tuple[str, Ask]] = {}
+        self.questions: List[Tuple[str, Ask]] = []      # those that need no plan, each with its node
+        self._load: Optional[Tuple[Cluster, Load]] = None
         self._told: Dict[str, Told] = {}
         self._pending: Optional[Draft] = None
         self._awaited: Dict[str, float] = {}            # node -> when it last beat to us, or was told to
@@ -61,9 +64,11 @@ class Leadership:
         return self._leaving
 
     def view(self, now: float, cluster: Cluster, peers: Membership, fork: ForkView) -> View:
+        if self._load is None or self._load[0] is not cluster:
+            self._load = (cluster, Load(cluster))
         return View(now, self.me, cluster, peers, self.elected_at, self.led_at, self.proofs, fork, self._leaving,
                     self._holdups, self._tours, self._retries, self._chosen, retimed_at=self._retimed_at,
-                    cold_start=self._cold_start, in_vain=self._in_vain)
+                    cold_start=self._cold_start, in_vain=self._in_vain, load=self._load[1])
 
     def fence_done(self, now: float, event: FenceDone, timeout_s: float) -> None:
         # A device that stays dead is asked for ever: the same answer is said once.
@@ -92,9 +97,15 @@ class Leadership:
         told = self._told.get(ask.ask)
         if told is not None:
             self._answer([(origin, told)])
+        elif ask.op == "standbys":
+            self.questions.append((origin, ask))
         elif self._pending is None or all(one.ask != ask.ask for _, one in self._pending.answers):
             self._asks.setdefault(ask.ask, (origin, ask))
             self.dirty = True
+
+    def answer_questions(self, view: View, ledger: Ledger) -> None:
+        asked, self.questions = self.questions, []
+        self._answer([(origin, plan.standbys(view, ledger, ask)) for origin, ask in asked])
 
     def _answer(self, answers: List[Tuple[str, Told]]) -> None:
         for origin, told in answers:

@@ -98,6 +98,13 @@ def make(view: View, ledger: Ledger, asks: Mapping[str, Tuple[str, Ask]], learne
     return draft
 
 
+def standbys(view: View, ledger: Ledger, ask: Ask) -> Told:
+    """Every `sundog status` asks this, so it is answered by the chosen ledger, without a plan."""
+    alone = placement.alone(view.cluster.groups.values(), nodes_seen(view, ledger), ledger)
+    outcome = requests.answered(ask, ledger, Findings(alone))
+    return Told(ask.ask, True, outcome.text, findings=outcome.findings)
+
+
 def _settled_at(view: View, ledger: Ledger) -> float:
     """When those that live have been heard, and what another leader may have changed is known."""
     settled_at = view.elected_at + _SETTLE_BEATS * view.cluster.timing.beat_s
@@ -128,9 +135,6 @@ def _carry_out(view: View, draft: Draft, ask: Ask, nodes: placement.Nodes,
             return refused
     if ask.op == "links":
         return requests.answered(ask, draft.ledger, links.findings(view))
-    if ask.op == "standbys":
-        alone = placement.alone(view.cluster.groups.values(), nodes, draft.ledger)
-        return requests.answered(ask, draft.ledger, Findings(alone))
     if ask.op == requests.FITNESS:
         return requests.answered(ask, draft.ledger, Findings(nodes.down, unfit=nodes.unfit))
     if ask.op == failback.WINDOW:
@@ -140,6 +144,8 @@ def _carry_out(view: View, draft: Draft, ask: Ask, nodes: placement.Nodes,
         draft.vacated.update(ask.node.split(","))
         upkeep.try_soon(view, draft)
         return requests.Outcome(draft.ledger, True, "")
+    if ask.op in requests.EACH:
+        return requests.for_each(ask, draft.ledger, view.cluster.groups, nodes)
     if ask.op in upkeep.OPS:
         upkeep.try_again(ask, view, draft.ledger)
         return upkeep.carry_out(ask, view.cluster, draft.ledger, nodes)
@@ -213,7 +219,7 @@ def nodes_seen(view: View, ledger: Ledger) -> placement.Nodes:
     waits = {**_active_elsewhere(view, ledger), **fork.held(view.cluster, view.me, view.fork),
              **upkeep.keeps(ledger, view.cluster.groups)}
     down.update(upkeep.away(ledger, view.cluster.nodes))
-    return placement.Nodes(down, unfit, view.now < view.elected_at + timeout_s, waits, Load(view.cluster))
+    return placement.Nodes(down, unfit, view.now < view.elected_at + timeout_s, waits, view.load or Load(view.cluster))
 
 
 def _active_elsewhere(view: View, ledger: Ledger) -> Dict[str, str]:

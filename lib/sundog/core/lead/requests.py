@@ -1,6 +1,6 @@
 """What an operator asks for, as changes of the ledger, or a refusal that says why. Pure."""
 from dataclasses import dataclass, replace
-from typing import Iterable, Optional, Tuple
+from typing import Iterable, Mapping, Optional, Tuple
 
 from sundog.config.model import Group
 from sundog.core.group import holdings, moves, placement, recovery
@@ -8,7 +8,7 @@ from sundog.core.ledger import formats, whys
 from sundog.core.ledger.findings import Findings, as_text
 from sundog.core.ledger.frames import Ask
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger
-from sundog.core.place import restarts
+from sundog.core.place import restarts, stops
 from sundog.core.vote import electorate, voters
 
 #: With the first the group goes on if somebody uses it, with the second it stops all the same.
@@ -19,6 +19,8 @@ MEMBERS = "apply-members"
 VACATE = "vacate"
 #: A question: which nodes could take which groups?
 FITNESS = "fitness"
+#: One request for many groups, in one change of the ledger: its `group` and `node` name them in turn, with commas.
+EACH = {"offline-each": "offline", "online-each": "online", "clear-each": "clear"}
 _OFFLINE, _MOVE, _LEAVE = ("offline", "offline-anyway"), ("move", "move-anyway"), ("leave-gently", "leave")
 
 
@@ -66,6 +68,17 @@ def carry_out(ask: Ask, ledger: Ledger, group: Optional[Group], nodes: placement
         return _accept(ask, ledger, entry)
     return Outcome(ledger, False, f"{ask.op} is no request",
                    "online, offline, move, restart, clear, accept, explain, quorum or apply")
+
+
+def for_each(ask: Ask, ledger: Ledger, groups: Mapping[str, Group], nodes: placement.Nodes) -> Outcome:
+    """As if the groups were asked for one after another. The verdicts are the refusals."""
+    refused = {}
+    for name, node in zip(ask.group.split(","), ask.node.split(",")):
+        outcome = carry_out(replace(ask, op=EACH[ask.op], group=name, node=node), ledger, groups.get(name), nodes)
+        ledger = stops.taken_along(groups, ledger, outcome.ledger)
+        if not outcome.ok:
+            refused[name] = outcome.text
+    return answered(ask, ledger, Findings(refused))
 
 
 def _apply(ask: Ask, ledger: Ledger, present: electorate.Present) -> Outcome:

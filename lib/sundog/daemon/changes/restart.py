@@ -4,9 +4,10 @@ The coordinator does this, so an operator's control-C or lost connection leaves 
 coordinator dies, the leader starts them (core/place/restarts.py).
 """
 import asyncio
-from typing import Awaitable, Callable, Dict, Iterable, Optional, Sequence
+from contextlib import suppress
+from typing import Awaitable, Callable, Dict, Iterable, List, Mapping, Optional, Sequence
 
-from sundog.core.ledger import whys
+from sundog.core.ledger import formats, whys
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, GroupEntry
 from sundog.daemon.loop import Daemon
 from sundog.errors import NotPermitted, SundogError
@@ -33,7 +34,8 @@ class Restart:
     async def stop(self) -> None:
         """Raises SundogError where a group does not stop."""
         daemon = self._daemon
-        failed = await self._ask_all(self._before, lambda name: daemon.request("offline", name, "", daemon.name)) \
+        left = await self._ask_at_once("offline-each", dict.fromkeys(self._before, ""))
+        failed = await self._ask_all(left, lambda name: daemon.request("offline", name, "", daemon.name)) \
             or await self._wait(self._before, _stopped)
         if failed:
             raise SundogError("nothing was applied: " + "; ".join(
@@ -46,7 +48,8 @@ class Restart:
         failed = [name for name in changed if name in entries and entries[name].failures
                   and entries[name].state == OFFLINE]
         await self._arrived(version)
-        await self._ask_all(failed, lambda name: self._daemon.request("clear", name))
+        left = await self._ask_at_once("clear-each", dict.fromkeys(failed, ""))
+        await self._ask_all(left, lambda name: self._daemon.request("clear", name))
 
     async def _arrived(self, version: int) -> None:
         """Wait until the former owners have it: the leader would pass over one that lags."""
@@ -62,12 +65,15 @@ class Restart:
         """The groups that have not come back, and why."""
         wanted = [name for name, entry in self._before.items()
                   if (entry.wanted == ONLINE or entry.restarter) and name not in removed]
-        refused = await self._ask_all(wanted, self._online)
+        left = await self._ask_at_once("online-each", {name: self._home(name) for name in wanted})
+        refused = await self._ask_all(left, self._online)
         return {**refused, **await self._wait([name for name in wanted if name not in refused], _started)}
 
+    def _home(self, name: str) -> str:
+        return self._before[name].target or self._before[name].owner or ""
+
     async def _online(self, name: str) -> None:
-        daemon, before = self._daemon, self._before[name]
-        node = before.target or before.owner or ""
+        daemon, node = self._daemon, self._home(name)
         while True:
             try:
                 await daemon.request("online", name, node, daemon.name)
@@ -77,6 +83,15 @@ class Restart:
                 if not node and daemon.node.leader is not None:
                     raise
                 node = ""
+
+    async def _ask_at_once(self, op: str, nodes: Mapping[str, str]) -> List[str]:
+        """The groups that are left to be asked for singly: all of them where the leader is of an earlier version."""
+        daemon = self._daemon
+        if len(nodes) > 1 and daemon.node.ledger.format >= formats.SECOND:
+            with suppress(NotPermitted):
+                said = await daemon.request(op, ",".join(nodes), ",".join(nodes.values()), daemon.name)
+                return [name for name in nodes if name in said.get("verdicts", nodes)]
+        return list(nodes)
 
     async def _ask_all(self, groups: Iterable[str], ask: Callable[[str], Awaitable[object]]) -> Dict[str, str]:
         """The refusals, by group."""

@@ -85,6 +85,22 @@ def test_a_group_restarts_only_with_consent_and_where_it_ran(play, monkeypatch):
     play(170, scene)
 
 
+@pytest.mark.parametrize("earlier, requests", [(False, 3), (True, 5)])
+def test_groups_restart_together_and_singly_under_an_earlier_leader(play, monkeypatch, earlier, requests):
+    if earlier:
+        monkeypatch.setattr("sundog.core.lead.requests.EACH", {})
+
+    async def scene(cluster, ann):
+        before = cluster["n3"].run.node.ledger
+        file = ann.file(cluster.text("/bin/other").replace("start: second", "start: third"))
+        assert (await ann.types("apply", file, "--yes"))[0] == 0
+        after = cluster["n3"].run.node.ledger
+        assert [(one.state, one.owner, one.epoch) for one in after.groups.values()] == \
+            [("online", one.owner, one.epoch + 1) for one in before.groups.values()]
+        assert len(after.carried_out) - len(before.carried_out) == requests
+    play(190 + earlier, scene)
+
+
 def test_no_change_undoes_another_unasked(play):
     async def scene(cluster, ann):
         files = [cluster.tmp_path / name / "cluster.yaml" for name in ("ann", "bob")]

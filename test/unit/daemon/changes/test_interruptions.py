@@ -7,9 +7,9 @@ from simulation.drawn.placed import with_rules
 from sundog.control.rights import Denied, Rights, check_others
 from sundog.core.group.objections import Nodes
 from sundog.core.lead import whole
-from sundog.core.ledger import events, whys
+from sundog.core.ledger import effects, events, whys
 from sundog.daemon.changes.preview import drained
-from unit.core.core_cell import CLUSTER
+from unit.core.core_cell import CLUSTER, of
 from unit.core.test_upkeep import Site
 
 ONE = {"uses": {"cpu": 1}}
@@ -51,6 +51,15 @@ def test_what_an_operator_stops_during_a_change_stays_offline(words, why):
     assert (shop.dies("n3").entry().state, shop.entry().why) == ("offline", why)
 
 
+def test_many_groups_stop_and_start_by_one_change_of_the_ledger_each():
+    shop = Shop(db={}, web={"after": ["db"]}, mail={"nodes": ["n1", "n2"]})
+    assert shop.ask("offline-each", "db,mail,web", ",,", digest="n3")[0]
+    assert [shop.run(2.0).entry(name).restarter for name in ("db", "mail", "web")] == ["n3"] * 3
+    assert shop.ask("online-each", "db,mail,web", "n2,n3,n3", digest="n3")[0]
+    assert shop.run(3.0).owners == ["db online n2", "mail offline n1", "web online n3"]
+    assert len(shop.nodes["n2"].ledger.carried_out) == 2
+
+
 def test_a_group_keeps_its_room_during_a_restart():
     shop = Shop(1, db={"nodes": ["n1"], **ONE}, web={"nodes": ["n1"], **ONE})
     shop.ask("offline", "db", digest="n3")
@@ -86,6 +95,19 @@ def test_a_drain_does_what_was_foretold():
     shop.ask("suspend", node="n1")
     shop.run(4.0)
     assert {name: shop.entry(name).owner for name in shop.stopped} == targets
+
+
+@pytest.mark.parametrize("asker", ["n1", "n2"])
+def test_the_leader_tells_at_once_which_groups_have_lost_their_standby(asker):
+    shop = Shop(1, db={"nodes": ["n1", "n2"], **ONE}, web={"nodes": ["n3", "n2"], **ONE})
+
+    def alone(ask):
+        shop.happen(asker, events.Requested(ask, "standbys", ""))
+        return of(effects.AnswerRequest, shop.run(0.01).done[asker])[-1].findings.verdicts
+    assert alone("first") == {}
+    shop.ask("move", "web", "n2")
+    shop.run(2.0)
+    assert alone("second") == {"db": "n2: too little cpu is free"}
 
 
 def test_a_drain_spares_the_partner_of_a_group_in_use_until_it_is_asked_for_again():
