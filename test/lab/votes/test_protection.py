@@ -45,7 +45,12 @@ class Sick(Kept):
 
     def mend(self) -> None:
         super().mend()
-        self.until("failfast is told how this host ends", lambda: self.host("n1").get("failfast", {}).get("pid"))
+        self.until("failfast is told how this host ends", self.failfast_is_known)
+
+    def failfast_is_known(self) -> bool:
+        """The status names one that has ended until its successor has answered."""
+        pid = self.host("n1").get("failfast", {}).get("pid")
+        return bool(pid) and Path(f"/proc/{self.lab.pid('n1')}/root/proc/{pid}").exists()
 
     def reset(self, node: str) -> None:
         self.until(f"{node} is reset", lambda: self.was_reset(node), 60)
