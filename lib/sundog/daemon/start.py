@@ -1,4 +1,5 @@
 """What `sundogd` is to be: a node's coordinator, or with --witness a witness. Imports only what that needs."""
+import gc
 import os
 import sys
 from typing import List, Optional
@@ -39,7 +40,10 @@ def main(arguments: Optional[List[str]] = None) -> int:
         return OK
     if os.path.exists(STARTED_BEFORE):
         be_urgent()         # the lease runs during a restart, and imports take seconds on a busy host
+    gc.disable()            # imports make many objects and no garbage
     from sundog.daemon.main import main as coordinator
+    gc.freeze()
+    gc.enable()
     return coordinator(given)
 
 
