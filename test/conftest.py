@@ -10,7 +10,7 @@ import pytest
 from hypothesis import settings
 
 HERE = Path(__file__).parent
-ORDER = ("lab", "conformance", "model", "simulation", "unit")
+ORDER = ("lab/votes", "conformance", "lab", "unit/daemon", "model", "simulation", "unit")
 
 # The programs that tests start are those of this checkout, whatever is installed.
 os.environ["PYTHONPATH"] = str(Path(__file__).parents[1] / "lib")
@@ -52,7 +52,7 @@ def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, A
 
 
 def pytest_collection_modifyitems(items: List[pytest.Item]) -> None:
-    """Labs first, whose files take longest: what is short fills the rest of the time on every worker."""
+    """First what mostly waits, beside the simulation; last what is short, which keeps every worker busy to the end."""
     ranks = {path: next((at for at, part in enumerate(ORDER) if HERE / part in path.parents), 0)
              for path in {item.path for item in items}}
     items.sort(key=lambda item: ranks[item.path])
