@@ -11,6 +11,10 @@ from sundog.errors import SundogError
 READ, MANAGE, CONFIGURE, ROOT = "read", "manage", "configure", "root"
 METHOD, COMMAND, MONITOR = "method", "command", "monitor"
 NEEDED: Any = object()
+#: What the administrator of one group may ask of the leader.
+GROUP_REQUESTS = ("online", "offline", "move", "restart", "clear")
+#: A forced stop that fails may reset the host, with the groups of others on it.
+CLUSTER_REQUESTS = ("offline-anyway", "move-anyway", "accept", "stop-cluster", "stop-cluster-anyway", "start-cluster")
 
 
 class BadRequest(SundogError):
@@ -108,9 +112,9 @@ OPERATIONS: Dict[str, Operation] = {
     "note": Operation(COMMAND, MANAGE, {
         "text": TEXT, "severity": Word(default="notice", allowed=("notice", "warning", "error")), "group": ABSENT,
         "by": ABSENT}, '`"text": TEXT`, as it is in the journal of this node now', by_group=True),
-    "request": Operation(COMMAND, MANAGE, {"request": TEXT, "group": TEXT, "node": ABSENT, "by": ABSENT},
-                         '`"text": TEXT`. Requests: online, offline, move, offline-anyway, move-anyway, clear, accept, '
-                         'restart, stop-cluster, stop-cluster-anyway, start-cluster', by_group=True),
+    "request": Operation(COMMAND, MANAGE, {
+        "request": Word(allowed=GROUP_REQUESTS + CLUSTER_REQUESTS), "group": TEXT, "node": ABSENT, "by": ABSENT},
+        '`"text": TEXT`', by_group=True),
     "maintain": Operation(COMMAND, MANAGE, {
         "request": Word(allowed=("suspend", "resume")), "group": ABSENT, "node": ABSENT, "reason": ABSENT, "by": ABSENT,
         "for_s": Word("number", 0), "fail_over": Word("flag", False)},

@@ -5,7 +5,16 @@ opened here or by `by_group` in the table of operations.
 """
 from typing import Any, Callable, Dict, FrozenSet, Iterable, List, Mapping, NamedTuple, Optional, Sequence
 
-from sundog.control.operations import CONFIGURE, MANAGE, OPERATIONS, READ, ROOT, BadRequest
+from sundog.control.operations import (
+    CLUSTER_REQUESTS,
+    CONFIGURE,
+    GROUP_REQUESTS,
+    MANAGE,
+    OPERATIONS,
+    READ,
+    ROOT,
+    BadRequest,
+)
 from sundog.errors import SundogError
 
 Answer = Dict[str, Any]
@@ -15,10 +24,6 @@ AUTHORISATIONS = {READ: "solaris.sundog.read", MANAGE: "solaris.smf.manage.sundo
 ZONE_ADMINISTRATION = "solaris.zone.manage"
 #: The console's account: the only one besides root that may name the user for whom it asks.
 CONSOLE_USER = "sundogui"
-#: The operation `request` hands any word to the leader, also "apply" and "fence": those not listed take CONFIGURE.
-GROUP_REQUESTS = ("online", "offline", "move", "restart", "clear")
-#: A forced stop that fails may reset the host, with the groups of others on it.
-CLUSTER_REQUESTS = ("offline-anyway", "move-anyway", "accept", "stop-cluster", "stop-cluster-anyway", "start-cluster")
 LONGEST_NAME = 200
 _STATUS_FOR_ALL = ("timeouts", "cluster", "node", "leader", "version", "config_version", "waits", "lease_s", "mode")
 

@@ -134,6 +134,7 @@ def test_nonsense_is_refused_and_the_connection_goes_on(tmp_path):
     async def scene(call: Call, desk: Counter, control: Control, journal: Journal) -> None:
         for nonsense in (b"hello", b"[]", b"{}", b'{"op": 5}', b'{"op": "reboot"}', b'{"op": "outcome"}', b"[" * 50_000,
                          b'{"op": "log", "lines": "all"}', b'{"op": "apply", "source": "x", "files": [1]}', b"\xff",
+                         b'{"op": "request", "request": "suspend", "group": "web"}',
                          b'{"op": "apply", "source": "x", "files": {"x": "\\ud800"}}'):
             assert (await call.ask(nonsense))["ok"] is False
         assert (await call.ask({"op": "request", "request": "online", "group": "web"}))["text"] == "online web "
