@@ -26,7 +26,6 @@ STARTING, STOPPING = "boots", "shuts down"
 CONFIGURED = "/var/sundog/zones"        # what this host's zones were configured from
 LOCKS = "/var/run/sundog"
 BRANDS = "/usr/lib/brand"
-DOORS = "/var/run/zones"
 PKILL = "/usr/bin/pkill"
 BOOT_S, HALT_S = 300.0, 120.0
 #: Whose stop/timeout_seconds zoneadmd waits for any zone to shut down (zone_wait_shutdown), and what it is at first.
@@ -270,7 +269,7 @@ def tidy(host: Host, p: Params) -> None:
 def probe(host: Host, p: Params) -> State:
     """Does it run, and does its own SMF run its services? Two commands for all zones of the host."""
     found = zones.zones(host.run).get(p.zone)
-    if found is not None and found.state == "installed" and attended(p.zone):
+    if found is not None and found.state == "installed" and zones.attended(p.zone):
         return State(Condition.UNKNOWN, f"zone {p.zone} is halted, or between its end and its next start")
     if found is None or found.state in AT_REST:
         return State(Condition.OFFLINE, f"zone {p.zone} is {found.state if found else 'not configured'}")
@@ -290,12 +289,6 @@ def edits(host: Host, p: Params) -> str:
         return ""
     return (f"zone {p.zone} was changed by zonecfg on this host, and would move without that: write it into {p.config} "
             f"and sundog apply, or undo it; 'zonecfg -z {p.zone} export | diff {copy}{zoneedits.EXPORT} -' shows it")
-
-
-def attended(zone: str) -> bool:
-    """Has it a zoneadmd yet? For a moment a zone that reboots itself counts as installed (zoneadmd.c, Z_REBOOT)."""
-    door = os.path.join(DOORS, f"{zone}.zoneadmd_door")
-    return os.path.exists(door) and not os.path.isfile(door)        # where none is attached there is an empty file
 
 
 def lowered(host: Host, zone: str) -> bool:

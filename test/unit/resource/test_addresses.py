@@ -61,6 +61,16 @@ def test_a_zone_that_does_not_run_takes_no_address(state: str, monkeypatch: pyte
     assert script.asked == ["zoneadm list -cp"]
 
 
+@pytest.mark.timeout(20)
+@pytest.mark.parametrize("before", [[], [zone(ip="excl")]])
+def test_nobody_waits_for_a_zone_that_has_died(before: list, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(zoneaddress, "HALTED_S", 0.0)
+    here, script = host()
+    script.answers = {"zoneadm list": [*before, zone("installed")], "zlogin web1": (1, "", "zlogin: no\n")}
+    with pytest.raises(zoneaddress.ZoneNotUp, match="zone web1 is installed"):
+        floating_ip.start(here, INSIDE, PERMIT)
+
+
 def test_a_zone_that_reboots_itself_gets_its_address_again(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(zoneaddress, "LOOK_EACH_S", 0.0)
     here, script = host()

@@ -275,7 +275,7 @@ def test_a_zone_whose_services_somebody_has_stopped_is_ill() -> None:
 def test_a_zone_between_its_end_and_its_next_start_is_left_alone(tmp_path: Path,
                                                                  monkeypatch: pytest.MonkeyPatch) -> None:
     """zoneadmd.c, Z_REBOOT: it halts the zone, which is no more than installed then, and makes it ready again."""
-    monkeypatch.setattr(zone, "DOORS", str(tmp_path))
+    monkeypatch.setattr(zone.zones, "DOORS", str(tmp_path))
     door = tmp_path / "web1.zoneadmd_door"
     assert zone.probe(host(zoneadm=zones("installed"))[0], ZONE).condition is OFF
     with socket.socket(socket.AF_UNIX) as daemon:       # only Solaris has doors

@@ -19,6 +19,7 @@ ZLOGIN = "/usr/sbin/zlogin"
 #: Both within the start method's time. A zone has its network some seconds after it has begun to boot.
 BOOT_S = 70.0
 REBOOT_S = 45.0
+HALTED_S = 2.0                          # installed and without zoneadmd for so long, a zone is not rebooting
 LOOK_EACH_S = 0.25
 UP = ("ready", "running")
 #: Of a zone that reboots itself, as of one that is halted (resource/zone.py).
@@ -32,8 +33,13 @@ class ZoneNotUp(SundogError):
 def alone(host: Host, zone: str, start: bool = False) -> bool:
     """Has it an IP stack of its own? `start`: waits for one that reboots; raises ZoneNotUp if it takes no address."""
     found = zones.zones(host.run).get(zone)
-    until = time.monotonic() + REBOOT_S * host.stretch
-    while start and found is not None and found.state in DOWN and time.monotonic() < until:
+    began_at = alive_at = time.monotonic()
+    while start and found is not None and found.state in DOWN:
+        now = time.monotonic()
+        if found.state != "installed" or zones.attended(zone):
+            alive_at = now
+        if now >= min(began_at + REBOOT_S * host.stretch, alive_at + HALTED_S * host.stretch):
+            break
         time.sleep(LOOK_EACH_S)
         found = zones.zones(host.run).get(zone)
     if start and (found is None or found.state not in UP):
@@ -82,6 +88,7 @@ def await_up(host: Host, zone: str, address: str) -> None:
             state = next((one.state for one in addresses(host, zone) if same(one.address, address)), "")
         except SundogError as silent:           # it is booting
             error = silent.what
+            alone(host, zone, start=True)       # raises where it has died
         if state == "ok":
             return
         time.sleep(LOOK_EACH_S)

@@ -11,6 +11,7 @@ ZONEADM = "/usr/sbin/zoneadm"
 ZONECFG = "/usr/sbin/zonecfg"
 ATTACH_LOGS = "/var/tmp"
 CONFIGURATIONS = "/etc/zones"
+DOORS = "/var/run/zones"
 LOOK_S = 60.0
 EXPORT_S = 5.0                          # a look and a start wait for it
 
@@ -110,3 +111,9 @@ def boots_by_itself(run: Run, zone: str) -> bool:
     if not done.ok:
         raise CommandFailed(done)
     return done.out.partition(":")[2].strip() == "true"
+
+
+def attended(zone: str) -> bool:
+    """Has it a zoneadmd yet? For a moment a zone that reboots itself counts as installed (zoneadmd.c, Z_REBOOT)."""
+    door = os.path.join(DOORS, f"{zone}.zoneadmd_door")
+    return os.path.exists(door) and not os.path.isfile(door)        # where none is attached there is an empty file
