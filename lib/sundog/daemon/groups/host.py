@@ -4,7 +4,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import Dict, List, Mapping, Optional, Sequence, Tuple
+from typing import Dict, List, Mapping, Optional, Sequence, Set, Tuple
 
 import sundog.solaris.smf as smf
 from sundog import resource
@@ -86,6 +86,7 @@ class ThisHost(Surroundings):
         self._looking, self._over = threading.Lock(), threading.Event()
         self._made: Mapping[str, Group] = {}            # what the instances were made from, where that is sure
         self._explaining = threading.Lock()
+        self._ending: Set[str] = set()                  # instances that SMF was to kill, and has not started since
         self._shared, self._shared_until = self.host, float("-inf")
 
     def hostid(self) -> str:
@@ -105,20 +106,24 @@ class ThisHost(Surroundings):
             return smf.explanation(self.host.run, fmris)
 
     def enable(self, fmris: Tuple[str, ...]) -> None:
+        self._ending.difference_update(fmris)
         smf.enable(self.host.run, fmris)
 
     def disable(self, fmris: Tuple[str, ...], lasting: bool) -> None:
         smf.disable(self.host.run, fmris, lasting=lasting)
         killed = [fmri for fmri in fmris if _is_killed(fmri)]
         if killed:
+            self._ending.update(killed)
             later = threading.Timer(_GO_ON_AFTER_S, self._go_on, (killed,))
             later.daemon = True
             with contextlib.suppress(RuntimeError):     # no memory for a thread
                 later.start()
 
     def _go_on(self, killed: Sequence[str]) -> None:
-        with contextlib.suppress(SundogError):
-            go_on(self._sharing().run, killed)
+        still = self._ending.intersection(killed)
+        if still:
+            with contextlib.suppress(SundogError):
+                go_on(self._sharing().run, still)
 
     def _sharing(self) -> Host:
         """Groups that stop at the same time share one ctstat, which lists all contracts of the host."""

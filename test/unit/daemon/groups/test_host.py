@@ -102,6 +102,18 @@ def test_what_a_signal_has_stopped_goes_on_if_it_does_not_end_at_once(monkeypatc
     assert server.wait(10) == -signal.SIGTERM
 
 
+def test_the_process_of_the_next_start_gets_no_signal(monkeypatch: pytest.MonkeyPatch) -> None:
+    timers = []
+    monkeypatch.setattr("threading.Timer.start", lambda timer: timers.append(timer))
+    monkeypatch.setattr(host_module, "_GO_ON_AFTER_S", 0.0)
+    host, _ = host_with(Resource("server", "exec", (), exec_type.Params(start="true")))
+    host.host, script = scripted.host(svcadm=(0, "", ""), ctstat=(0, "", ""))
+    host.disable((APP,), False)
+    host.enable((APP,))
+    timers.pop().run()
+    assert [line.split()[0] for line in script.asked] == ["svcadm", "svcadm"]
+
+
 def test_only_groups_with_a_pool_that_is_here_have_come_up_with_the_host() -> None:
     groups = {name: Group(name, ("n1",), (Resource("data", "zpool", (), zpool.Params(PoolName(name))),
                                           Resource("server", "exec", ("data",), exec_type.Params(start="true"))))
