@@ -71,13 +71,13 @@ def carry_out(ask: Ask, ledger: Ledger, group: Optional[Group], nodes: placement
 
 
 def for_each(ask: Ask, ledger: Ledger, groups: Mapping[str, Group], nodes: placement.Nodes) -> Outcome:
-    """As if the groups were asked for one after another. The verdicts are the refusals."""
+    """As if the groups were asked for one after another. The verdicts name those that are refused."""
     refused = {}
     for name, node in zip(ask.group.split(","), ask.node.split(",")):
         outcome = carry_out(replace(ask, op=EACH[ask.op], group=name, node=node), ledger, groups.get(name), nodes)
         ledger = stops.taken_along(groups, ledger, outcome.ledger)
         if not outcome.ok:
-            refused[name] = outcome.text
+            refused[name] = ""          # hundreds of reasons might not fit into a frame
     return answered(ask, ledger, Findings(refused))
 
 
