@@ -36,6 +36,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("conformance")
     group.addoption("--target", choices=("lab", "local"), default="lab",
                     help="conformance: a lab host, or this very Solaris host (as root)")
+    group.addoption("--one-platform", action="store_true",
+                    help="conformance: a case that expects the same of both platforms runs on one of them")
     group.addoption("--shuffle", type=int, metavar="SEED", help="conformance: run the cases in a random order")
 
 

@@ -1,13 +1,16 @@
 """Fixtures of the conformance suite: the host under test, and services that are gone after the case."""
+import inspect
 import itertools
 import os
 import random
+import zlib
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, Callable, Dict, Iterator, List
 
 import pytest
 
+from conformance.rows import PLATFORMS, both
 from conformance.target import LabTarget, LocalTarget, Target
 from conformance.zone import Zone
 from sunlab.lab import Lab
@@ -134,14 +137,26 @@ def zone_name(host: Target) -> Iterator[str]:
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: List[Any]) -> None:
+    name_all([item for item in items if HERE in item.path.parents])
+    if config.getoption("--one-platform"):
+        repeated = [item for item in items if HERE in item.path.parents and is_repeated(item)]
+        config.hook.pytest_deselected(items=repeated)
+        left_out = set(repeated)
+        items[:] = [item for item in items if item not in left_out]
     mine = [at for at, item in enumerate(items) if HERE in item.path.parents]
-    name_all([items[at] for at in mine])
     seed = config.getoption("--shuffle")
     if seed is not None:
         mixed = [items[at] for at in mine]
         random.Random(seed).shuffle(mixed)
         for at, item in zip(mine, mixed):
             items[at] = item
+
+
+def is_repeated(item: Any) -> bool:
+    """Each platform gets half of the cases that are for both and never ask which one they have."""
+    if both.mark not in item.iter_markers() or "platform" in inspect.getsource(item.function):
+        return False
+    return item.callspec.params["host"] != PLATFORMS[zlib.crc32(item.originalname.encode()) % len(PLATFORMS)]
 
 
 def name_all(items: List[Any]) -> None:

@@ -9,6 +9,7 @@ def row(name: str, source: str) -> Any:
     return pytest.mark.row(name, source)
 
 
-both = pytest.mark.parametrize("host", ["illumos", "solaris11.4"], indirect=True)
+PLATFORMS = ("illumos", "solaris11.4")
+both = pytest.mark.parametrize("host", PLATFORMS, indirect=True)
 illumos = pytest.mark.parametrize("host", ["illumos"], indirect=True)
 solaris = pytest.mark.parametrize("host", ["solaris11.4"], indirect=True)
