@@ -208,7 +208,7 @@ class ZoneName(Field):
 class AbsPath(Field):
     """An absolute path on the host."""
     kind = "an absolute path"
-    example = "/etc/sundog/key"
+    example = "/whole/path"
 
     @classmethod
     def objection(cls, text: str) -> str:
