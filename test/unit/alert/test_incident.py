@@ -85,6 +85,14 @@ def test_a_group_that_waits_for_a_fence_device_says_what_an_operator_has_to_do()
     assert one.groups[0].away_s == 43 and one.ended == instant(BEGAN + 41)
 
 
+@pytest.mark.parametrize("last, headline", [(("GROUP-ONLINE", "n1", whys.ASKED_FOR), "db serves again on n1"),
+                                            (("OFFLINE", "n1", whys.REMOVED), "db is off, as was asked")])
+def test_a_restart_lasts_until_the_group_is_back_or_removed(last: Tuple[str, str, str], headline: str) -> None:
+    story = [db(0, "STOPPING", "n1", whys.RESTARTS, "n1"), db(1, "OFFLINE", "n1", whys.RESTARTS), db(9, *last)]
+    one, = incidents(story, BEGAN + 60)
+    assert (one.asked, words.headline(one), one.groups[0].away_s) == (True, headline, 9)
+
+
 def test_a_host_that_ends_in_an_orderly_way_is_no_trouble() -> None:
     ends = whys.ends("n1")
     story = [db(0, "MOVE", "n1", ends, "n1"), db(1, "ASSIGNED", "n2", ends), db(2, "GROUP-ONLINE", "n2", ends), lost(8),

@@ -63,14 +63,13 @@ def leaves(why: str) -> bool:
 
 def wanted_off(why: str) -> bool:
     """Is a group off because somebody wants it to be?"""
-    return why.startswith((OFFLINE_BY_OPERATOR, RESTARTS, CLUSTER_STOPPED, REMOVED, BY_HAND, STOPS_BEFORE))
+    return why.startswith((OFFLINE_BY_OPERATOR, CLUSTER_STOPPED, REMOVED, BY_HAND, STOPS_BEFORE))
 
 
 def by_operator(why: str) -> bool:
     """Has somebody asked for it, also by ending a coordinator, or by the configuration?"""
-    return wanted_off(why) or why.startswith((ASKED_FOR, STOPPED_ONCE_MORE, _MOVES, _MOVED, _ENDS,
-                                                _DRAINED)) \
-        or why.endswith(NOT_THERE)
+    return wanted_off(why) or why.endswith(NOT_THERE) \
+        or why.startswith((RESTARTS, ASKED_FOR, STOPPED_ONCE_MORE, _MOVES, _MOVED, _ENDS, _DRAINED))
 
 
 def ill(owner: str, reason: str) -> str:
