@@ -227,11 +227,15 @@ def operate(session: Session, request: str, words: Sequence[str], dry_run: bool,
 def carry_out_all(session: Session, aims: Sequence[Aim], timeout: Optional[float], anyway: bool) -> None:
     """Side by side; one that fails stops no other. Raises Failed, or TimedOut where that is all that went wrong."""
     deadline, late = time.monotonic() + (timeout or 0.0), []
-    ends: Dict[str, End] = {aim.group: begun(session, aim, anyway) for aim in aims}
-    # A node is refused to a group until those that it runs after have been asked for.
-    ends.update({aim.group: begun(session, aim, anyway) for aim in reversed(aims)
-                 if aim.request == "online" and aim.node and not ends[aim.group].ok})
+    ends = all_begun(session, aims, anyway)
+    status: Mapping[str, Any] = {}
     for aim in (aim for aim in aims if timeout is not None and ends[aim.group].ok):
+        status = status or session.control.status()
+        end = judge(aim, group_of(status, aim))
+        if end is not None and end.ok:                  # a wait of its own would cost each group two whole statuses
+            ends[aim.group] = end
+            continue
+        status = {}
         try:
             with session.control.open(op="watch") as lines:
                 ends[aim.group] = wait_for(session, aim, lines, deadline)
@@ -246,6 +250,21 @@ def carry_out_all(session: Session, aims: Sequence[Aim], timeout: Optional[float
     if failed:
         raise (TimedOut if failed == late else Failed)(
             f"{aims[0].request} is not done for {len(failed)} of {len(aims)} groups: {', '.join(failed)}")
+
+
+def all_begun(session: Session, aims: Sequence[Aim], anyway: bool) -> Dict[str, End]:
+    """Raises Failed at control-C, with the groups that are left as they were."""
+    ends: Dict[str, End] = {}
+    try:
+        for aim in aims:
+            ends[aim.group] = begun(session, aim, anyway)
+    except KeyboardInterrupt:
+        left = ", ".join(aim.group for aim in aims if aim.group not in ends)
+        raise Failed(f"{aims[0].request} goes on for {len(ends)} of {len(aims)} groups, and was interrupted before "
+                     f"{left}", "the same command with these names asks for them") from None
+    # A node is refused to a group until those that it runs after have been asked for.
+    return {**ends, **{aim.group: begun(session, aim, anyway) for aim in reversed(aims)
+                       if aim.request == "online" and aim.node and not ends[aim.group].ok}}
 
 
 def begun(session: Session, aim: Aim, anyway: bool) -> End:

@@ -17,6 +17,7 @@ from sundog.control.asker import asker
 from sundog.solaris.log import harmless
 
 _LOOK_S = 0.2
+_MOST_REASONS = 3
 _LEAVE_WITHIN_S = 120.0
 #: The coordinator's own limits for the checks, and for stopping and starting groups, and some.
 _CHECKED_WITHIN_S, _APPLIED_WITHIN_S = 120.0, 2400.0
@@ -134,7 +135,8 @@ def report(session: Session, answer: Plain) -> None:
     failed = answer.get("failed")
     if failed:
         session.facts.update(version=answer["version"], failed=failed)
-        raise Failed(f"configuration {answer['version']} is in force, but "
-                     + "; ".join(f"see to group {name}: {why}" for name, why in failed.items()),
+        said = [f"see to group {name}: {why}" for name, why in failed.items()][:_MOST_REASONS]
+        said += [f"and to {', '.join(list(failed)[len(said):])}"] if len(failed) > len(said) else []
+        raise Failed(f"configuration {answer['version']} is in force, but {'; '.join(said)}",
                      "'sundog log' has the cause; 'sundog rollback' goes back")
     session.say(answer["text"], {**answer, "hosts": session.facts.get("diff", {}).get("hosts", {})})

@@ -8,7 +8,7 @@ from sundog.cli.parts.durations import seconds
 from sundog.cli.parts.previews import warn
 from sundog.cli.parts.progress import Progress
 from sundog.cli.parts.session import Failed, Session, TimedOut, json_option, pass_session
-from sundog.cli.parts.show import age
+from sundog.cli.parts.show import age, under_way
 from sundog.cli.parts.wait import GIVEN_UP
 from sundog.control.client import Refused
 
@@ -81,8 +81,10 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
             progress.step(f"yet to move: {', '.join(left)}")
             now = time.monotonic()
             if now >= begin + timeout:
-                raise TimedOut(f"not yet online elsewhere: {', '.join(left)}; they go on moving",
-                               "sundog status --watch")
+                first = [text for name, group in session.control.status()["groups"].items()
+                         if name in left and (text := under_way(name, group))]
+                raise TimedOut(f"not yet online elsewhere: {', '.join(left)}; they go on moving"
+                               + "".join(f"; {text}" for text in first), "sundog status --watch")
             if now >= quiet_since + QUIET_S:
                 stays = staying(session, node, left)
                 if stays:

@@ -5,10 +5,11 @@ import time
 
 import pytest
 
-from sundog.cli.group import goes_on
+from sundog.cli.group import all_begun, goes_on
 from sundog.cli.parts.changes import carry_out
 from sundog.cli.parts.progress import CLEAR, Progress
 from sundog.cli.parts.session import Failed, Session
+from sundog.cli.parts.wait import Aim
 from sundog.control.client import Control
 from unit.cli.test_commands import coordinator, group, sundog  # noqa: F401 (fixtures)
 
@@ -75,6 +76,15 @@ def test_control_c_says_that_the_request_goes_on():
     with pytest.raises(Failed, match="web: move goes on without this command; follow it by 'sundog status --watch'"), \
             goes_on("web: move"):
         raise KeyboardInterrupt
+
+
+def test_control_c_among_several_groups_names_those_that_were_not_asked_for(monkeypatch):
+    def request(self, request, name, node):
+        if name != "a":
+            raise KeyboardInterrupt
+    monkeypatch.setattr("sundog.control.client.Control.request", request)
+    with pytest.raises(Failed, match="goes on for 1 of 3 groups, and was interrupted before b, c"):
+        all_begun(Session(), [Aim("offline", name, "", {}) for name in "abc"], False)
 
 
 def test_who_waits_for_an_answer_is_told_each_second(tmp_path, monkeypatch):
