@@ -9,6 +9,7 @@ from typing import Awaitable, Callable, Dict, Iterable, List, Mapping, Optional,
 
 from sundog.core.ledger import formats, whys
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STOP_FAILED, GroupEntry
+from sundog.core.ledger.upkeep import held
 from sundog.daemon.loop import Daemon
 from sundog.errors import NotPermitted, SundogError
 
@@ -30,13 +31,18 @@ class Restart:
         # The leader refuses a node for a group while one that it runs after is not asked for.
         ordered = sorted(groups, key=lambda name: daemon.settlement.cluster.groups[name].rules.depth)
         self._before = {name: daemon.node.ledger.groups[name] for name in ordered}
+        self._mended: Dict[str, GroupEntry] = {}        # were down by failures of the resources that are replaced
 
     async def stop(self) -> None:
         """Raises SundogError where a group does not stop."""
         daemon = self._daemon
         left = await self._ask_at_once("offline-each", dict.fromkeys(self._before, ""))
         failed = await self._ask_all(left, lambda name: daemon.request("offline", name, "", daemon.name)) \
-            or await self._wait(self._before, _stopped)
+            or await self._wait(self._before, _stopped, all_or_none=True)
+        wanted = [name for name in failed if daemon.node.ledger.groups[name].why == whys.ASKED_FOR]
+        if wanted:
+            raise SundogError(f"nothing was applied: group {', '.join(wanted)} was asked for meanwhile",
+                              "apply it again when the groups may stop")
         if failed:
             raise SundogError("nothing was applied: " + "; ".join(
                 f"group {name} did not stop: {why}" for name, why in failed.items()),
@@ -47,6 +53,8 @@ class Restart:
         entries = self._daemon.node.ledger.groups
         failed = [name for name in changed if name in entries and entries[name].failures
                   and entries[name].state == OFFLINE]
+        self._mended = {name: entries[name] for name in failed
+                        if entries[name].wanted == ONLINE and held(self._daemon.node.ledger.upkeep, name) is None}
         await self._arrived(version)
         left = await self._ask_at_once("clear-each", dict.fromkeys(failed, ""))
         await self._ask_all(left, lambda name: self._daemon.request("clear", name))
@@ -67,7 +75,8 @@ class Restart:
                   if (entry.wanted == ONLINE or entry.restarter) and name not in removed]
         left = await self._ask_at_once("online-each", {name: self._home(name) for name in wanted})
         refused = await self._ask_all(left, self._online)
-        return {**refused, **await self._wait([name for name in wanted if name not in refused], _started)}
+        coming = [name for name in (*wanted, *self._mended) if name not in refused]
+        return {**refused, **await self._wait(coming, _started)}
 
     def _home(self, name: str) -> str:
         return self._before[name].target or self._before[name].owner or ""
@@ -106,13 +115,16 @@ class Restart:
         await asyncio.gather(*(work() for _ in range(_AT_ONCE)))
         return refused
 
-    async def _wait(self, groups: Iterable[str], judge: Judge) -> Dict[str, str]:
+    async def _wait(self, groups: Iterable[str], judge: Judge, all_or_none: bool = False) -> Dict[str, str]:
+        """`all_or_none`: one that does not get there ends the wait for the others."""
         loop = self._daemon.loop
         began_at = moved_at = loop.time()
         while True:
             entries = self._daemon.node.ledger.groups
             verdicts = {name: judge(entries[name]) for name in groups}
             left = {name: why for name, why in verdicts.items() if why is not None}
+            if all_or_none and any(left.values()):
+                left = {name: why for name, why in left.items() if why}
             if not all(left.values()):
                 moved_at = loop.time()
             if all(self._failed_everywhere(name, entries[name]) and why for name, why in left.items()) \
@@ -124,7 +136,8 @@ class Restart:
 
     def _failed_everywhere(self, name: str, entry: GroupEntry) -> bool:
         """No lag explains that, and the group is down until the operator hears of it."""
-        failed = {one.node for one in entry.failures if one not in self._before[name].failures}
+        before = self._before.get(name) or self._mended[name]
+        failed = {one.node for one in entry.failures if one not in before.failures}
         group = self._daemon.settlement.cluster.groups.get(name)
         return group is not None and failed >= set(group.nodes)
 

@@ -6,6 +6,7 @@ from sundog.config.diff import Diff, diff
 from sundog.config.model import Cluster
 from sundog.core.lead.requests import ties
 from sundog.core.ledger.upkeep import suspended
+from sundog.core.place import restarts
 from sundog.daemon.changes import checks, impact, past
 from sundog.daemon.changes.additions import unstarted
 from sundog.daemon.changes.restart import Restart
@@ -89,6 +90,7 @@ async def _apply(daemon: Daemon, source: str, files: Dict[str, str], base: Optio
     refusal = checks.refusal(await checks.on_every_host(daemon, new)) if check else ""
     if refusal:
         raise ConfigProblem(f"nothing was applied: {refusal}")
+    _must_be_alone(daemon)
     old = settlement.cluster
     change = diff(old, new)
     added = {name: impact.altered(old, new, new.groups[name]) for name in settlement.extensible(change, new)}
@@ -108,9 +110,18 @@ async def _apply(daemon: Daemon, source: str, files: Dict[str, str], base: Optio
     return {**answer, "failed": {**await restart.start(change.removed), **await unstarted(daemon, added)}}
 
 
+def _must_be_alone(daemon: Daemon) -> None:
+    """A change that overtook another would be judged by groups that are down only for that one."""
+    for name, entry in daemon.node.ledger.groups.items():
+        if entry.restarter not in ("", restarts.LEADER) and name in daemon.settlement.cluster.groups:
+            raise SundogError(f"another change is under way on {entry.restarter}, and has stopped group {name}",
+                              f"wait for its end: 'sundog status --watch'; 'sundog group online {name}' calls it off")
+
+
 def _to_stop(daemon: Daemon, new: Cluster, change: Diff, base: Optional[int]) -> List[str]:
     """Raises SundogError where the change would be refused anyway, so that nothing stops for it."""
     settlement, ledger = daemon.settlement, daemon.node.ledger
+    _must_be_alone(daemon)
     settlement.must_be_based_on(base, new)
     settlement.must_be_possible(change, new)
     groups = impact.must_stop(change, ledger, settlement.extensible(change, new))

@@ -5,7 +5,9 @@ import json
 import pytest
 
 from sundog.cli.main import run
+from sundog.control.client import Control
 from sundog.daemon.changes import preflight, restart
+from sundog.daemon.groups.findings import Seen
 from sundog.daemon.settings.bundle import NotKept
 from sundog.errors import SundogError
 from unit.daemon import test_three
@@ -154,12 +156,37 @@ def test_a_rollback_brings_back_a_group_that_the_change_has_broken_everywhere(pl
         assert not told["ok"] and told["version"] == 2 and list(told["failed"]) == ["web"]
         await cluster.until(lambda: len(cluster.entry("n3").failures) == 3 and cluster.entry("n3").state == "offline",
                             30)
+        monkeypatch.setattr(restart, "_LASTS", 1)
+        assert list((await ann.reads("apply", ann.file(cluster.text("/bin/as-bad"))))["failed"]) == ["web"]
         for machine in cluster.machines:
             del machine.smf.enable
         assert (await ann.reads("rollback", "--dry-run"))["groups"][0]["action"] == "start"
-        assert (await ann.reads("rollback"))["ok"]
-        await ann.settled(3)
+        assert (await ann.reads("rollback", 1))["ok"] and cluster.entry("n3").state == "online"
     play(168, scene)
+
+
+def test_a_change_that_waits_for_a_slow_stop_admits_no_other_and_can_be_called_off(play, monkeypatch):
+    monkeypatch.setattr(restart, "_LASTS", 0.5)
+    monkeypatch.setattr("sundog.daemon.groups.doing.killed_after_s", lambda resource: 600.0)
+
+    async def scene(cluster, ann):
+        slow, ledger = cluster["n2"].smf, lambda: cluster["n3"].run.node.ledger
+        slow.disable = lambda *_: slow.now.update({fmri: Seen("online", True) for fmri in slow.now if "web2" in fmri})
+        control = Control(cluster["n1"].smf.control)
+        control.answer_s = 100
+        first = asyncio.ensure_future(asyncio.to_thread(
+            control.ask, op="apply", source=cluster.text("/bin/other").replace("second", "third"), stop=True))
+        await cluster.until(lambda: ledger().groups["web"].state == "offline", 30)
+        told = await ann.reads("apply", ann.file(cluster.text("/bin/third")), "--yes")
+        assert told["error"].startswith("another change is under way on n1")
+        assert (await ann.types("group", "online", "web"))[0] == 0
+        await cluster.until(lambda: ledger().groups["web2"].wanted == "online", 30)
+        del slow.disable
+        await asyncio.to_thread(slow.disable, tuple(fmri for fmri in slow.now if "web2" in fmri), False)
+        with pytest.raises(SundogError, match="group web was asked for meanwhile"):
+            await first
+        await ann.settled(1)
+    play(166, scene)
 
 
 def test_several_groups_and_patterns(play):
