@@ -6,7 +6,7 @@ Status is asked of one whole daemon on loopback, with an SMF in memory. It leads
 that are all up: the other 31 are only heartbeats, handed to it without a network, that say of each group given to them
 that it is online. A group has three resources and a monitor; no sundog-monitord runs. The command is started as the
 package starts it, less the shell scripts. Its figure is the CPU time of its process and of all that the daemon does
-meanwhile: the status, the plan by which a leader tells of standbys, and its routine, of which there is more on a busy
+meanwhile: the status, what a leader tells of standbys, and its routine, of which there is more on a busy
 machine. Into a pipe it writes a line for each group; at a terminal colours, and what fits 50 lines. On a host that does
 not lead it would also wait for one frame to the leader and back.
 """
