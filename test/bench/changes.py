@@ -8,10 +8,10 @@ import os
 import tempfile
 import time
 from contextlib import suppress
-from datetime import datetime
 from pathlib import Path
 
 from lab.site import Site, layout
+from sundog.incident.story import seconds
 from sunlab.lab import Lab
 from sunlab.measure import cost
 
@@ -48,8 +48,7 @@ def at_rest(site, offline):
 
 def in_force_at(site, node, version):
     """By the wall clock, which the lab's hosts share; None: not yet."""
-    return next((datetime.fromisoformat(entry["time"].replace("Z", "+00:00")).timestamp()
-                 for entry in site.control(node).log(1000, False)
+    return next((seconds(entry["time"]) for entry in site.control(node).log(1000, False)
                  if f"configuration {version} is in force here" in entry["text"]), None)
 
 
