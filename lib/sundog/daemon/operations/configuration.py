@@ -46,6 +46,7 @@ async def foretell(call: Call, source: str, files: Dict[str, str], version: int,
     change, same = diff(old, new), new.digest == ledger.config_digest
     extended = settlement.extensible(change, new)
     try:
+        _must_be_alone(daemon)
         _to_stop(daemon, new, change, base_version)
     except SundogError as error:
         refusal = str(error)
@@ -121,7 +122,6 @@ def _must_be_alone(daemon: Daemon) -> None:
 def _to_stop(daemon: Daemon, new: Cluster, change: Diff, base: Optional[int]) -> List[str]:
     """Raises SundogError where the change would be refused anyway, so that nothing stops for it."""
     settlement, ledger = daemon.settlement, daemon.node.ledger
-    _must_be_alone(daemon)
     settlement.must_be_based_on(base, new)
     settlement.must_be_possible(change, new)
     groups = impact.must_stop(change, ledger, settlement.extensible(change, new))
