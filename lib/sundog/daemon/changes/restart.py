@@ -36,8 +36,8 @@ class Restart:
     async def stop(self) -> None:
         """Raises SundogError where a group does not stop."""
         daemon = self._daemon
-        left = await self._ask_at_once("offline-each", dict.fromkeys(self._before, ""))
-        failed = await self._ask_all(left, lambda name: daemon.request("offline", name, "", daemon.name)) \
+        failed = await self._ask_all("offline-each", dict.fromkeys(self._before, ""),
+                                     lambda name: daemon.request("offline", name, "", daemon.name)) \
             or await self._wait(self._before, _stopped, all_or_none=True)
         wanted = [name for name in failed if daemon.node.ledger.groups[name].why == whys.ASKED_FOR]
         if wanted:
@@ -56,8 +56,7 @@ class Restart:
         self._mended = {name: entries[name] for name in failed
                         if entries[name].wanted == ONLINE and held(self._daemon.node.ledger.upkeep, name) is None}
         await self._arrived(version)
-        left = await self._ask_at_once("clear-each", dict.fromkeys(failed, ""))
-        await self._ask_all(left, lambda name: self._daemon.request("clear", name))
+        await self._ask_all("clear-each", dict.fromkeys(failed, ""), lambda name: self._daemon.request("clear", name))
 
     async def _arrived(self, version: int) -> None:
         """Wait until the former owners have it: the leader would pass over one that lags."""
@@ -73,8 +72,7 @@ class Restart:
         """The groups that have not come back, and why."""
         wanted = [name for name, entry in self._before.items()
                   if (entry.wanted == ONLINE or entry.restarter) and name not in removed]
-        left = await self._ask_at_once("online-each", {name: self._home(name) for name in wanted})
-        refused = await self._ask_all(left, self._online)
+        refused = await self._ask_all("online-each", {name: self._home(name) for name in wanted}, self._online)
         coming = [name for name in (*wanted, *self._mended) if name not in refused]
         return {**refused, **await self._wait(coming, _started)}
 
@@ -102,9 +100,10 @@ class Restart:
                 return [name for name in nodes if name in said.get("verdicts", nodes)]
         return list(nodes)
 
-    async def _ask_all(self, groups: Iterable[str], ask: Callable[[str], Awaitable[object]]) -> Dict[str, str]:
-        """The refusals, by group."""
-        refused, queue = {}, iter(groups)
+    async def _ask_all(self, op: str, nodes: Mapping[str, str],
+                       ask: Callable[[str], Awaitable[object]]) -> Dict[str, str]:
+        """By one request `op`, then by `ask` for each group that is left. The refusals, by group."""
+        refused, queue = {}, iter(await self._ask_at_once(op, nodes))
 
         async def work() -> None:
             for name in queue:
