@@ -162,6 +162,7 @@ def test_a_rollback_brings_back_a_group_that_the_change_has_broken_everywhere(pl
             del machine.smf.enable
         assert (await ann.reads("rollback", "--dry-run"))["groups"][0]["action"] == "start"
         assert (await ann.reads("rollback", 1))["ok"] and cluster.entry("n3").state == "online"
+        await ann.settled(4)
     play(168, scene)
 
 
