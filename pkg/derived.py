@@ -21,10 +21,12 @@ from sundog.resource.parts.instances import method_line  # noqa: E402
 #: Page -> the types whose table it has, between these two lines.
 PAGES = {"docs/reference/resources.md": RESOURCES, "docs/reference/monitors.md": MONITORS,
          "docs/reference/alerts.md": ALERTS, "docs/reference/fencing.md": FENCES}
-BEGIN, END = "<!-- written by pkg/generate from the files of the types -->\n", "<!-- end -->\n"
+BEGIN = "<!-- written by pkg/generate from the files of the types -->\n"
+END = "<!-- end -->\n"
 CONTROL = TOP / "docs/reference/control.md"
 BEGIN_OPERATIONS = "<!-- written by pkg/generate from lib/sundog/control/operations.py -->\n"
-EVENTS, BEGIN_EVENTS = TOP / "docs/reference/events.md", "<!-- written by pkg/generate from lib/sundog/codes -->\n"
+EVENTS = TOP / "docs/reference/events.md"
+BEGIN_EVENTS = "<!-- written by pkg/generate from lib/sundog/codes -->\n"
 COMMANDS = "# Commands\n\n<!-- written by pkg/generate from the help of the commands -->\n"
 MANIFEST = """\
 <?xml version="1.0"?>
@@ -149,7 +151,8 @@ def table(family: Family) -> Iterator[str]:
     yield "| type | key | what it is | write | if left out |"
     yield "| --- | --- | --- | --- | --- |"
     for name, section in Types(family, lambda _: {}).items():
-        defaults, label = family.module(name).Params._field_defaults, name
+        defaults = family.module(name).Params._field_defaults
+        label = name
         for key, one in section.keys.items():
             if key != "type":
                 left_out = one.without or ("must be there" if one.required else f"`{defaults[key]}`")

@@ -48,7 +48,8 @@ def converted(markdown: str) -> Iterator[str]:
     verbatim = False
     columns: List[str] = []
     for line in markdown.splitlines():
-        heading, item = re.match(r"(#+) (.*)", line), re.match(r" *([*-]|\d+\.) (.*)", line)
+        heading = re.match(r"(#+) (.*)", line)
+        item = re.match(r" *([*-]|\d+\.) (.*)", line)
         if line.lstrip().startswith("```"):
             verbatim = not verbatim
             yield ".nf" if verbatim else ".fi"

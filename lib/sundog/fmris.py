@@ -6,7 +6,8 @@ Solaris accepts, and a host that has such instances keeps that form. Names of gr
 from __future__ import annotations
 
 RESOURCES = "svc:/system/sundog/resource/"
-COMMA, DOT = ",", "."
+COMMA = ","
+DOT = "."
 #: Matches both forms in a pattern of svcs(1), for advice about another host.
 EITHER = "[,.]"
 

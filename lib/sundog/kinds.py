@@ -45,7 +45,9 @@ class Condition(Enum):
 
 #: What may help a resource that is ill: a restart here; another host, as this one cannot; the end of this one, as not
 #: even a stop works here.
-RESTART, MOVE, RESET = "restart", "move", "reset"
+RESTART = "restart"
+MOVE = "move"
+RESET = "reset"
 
 
 class State(NamedTuple):
@@ -112,7 +114,8 @@ class ByType(Mapping[str, Part]):
     """Type name -> something of that type, made on first use. A defective type raises SundogError then."""
 
     def __init__(self, names: Iterable[str], make: Callable[[str], Part]) -> None:
-        self._names, self._make = tuple(names), make
+        self._names = tuple(names)
+        self._make = make
         self._made: Dict[str, Part] = {}
 
     def __iter__(self) -> Iterator[str]:
@@ -149,7 +152,9 @@ class Family:
     """The types of one folder. `called`: what a message calls one; `defaults`: what a type need not say of itself."""
 
     def __init__(self, package: str, called: str, defaults: Mapping[str, Any] = {}) -> None:
-        self.package, self.called, self.defaults = package, called, defaults
+        self.package = package
+        self.called = called
+        self.defaults = defaults
 
     def names(self) -> Tuple[str, ...]:
         """A type for each file, with '-' for '_'; what they share lies in folders of its own."""

@@ -16,7 +16,8 @@ def run(name: str) -> None:
         sys.exit(f"sundog: there is no module {name} to run")
     main = type(sys)("__main__")
     vars(main).update(__file__=spec.origin, __package__=package, __spec__=spec, __loader__=spec.loader)
-    sys.modules["__main__"], sys.argv[0] = main, str(spec.origin)
+    sys.modules["__main__"] = main
+    sys.argv[0] = str(spec.origin)
     exec(spec.loader.get_code(name), vars(main))        # type: ignore[union-attr]
 
 

@@ -24,7 +24,12 @@ if TYPE_CHECKING:
 
     from sundog.kinds import Permit
 
-OK, AGAIN, NOT_PERMITTED, MISCONFIGURED, UNPRIVILEGED, DISABLE = 0, 1, 95, 96, 100, 101
+OK = 0
+AGAIN = 1
+NOT_PERMITTED = 95
+MISCONFIGURED = 96
+UNPRIVILEGED = 100
+DISABLE = 101
 #: A coordinator that was killed is back within a second; a start waits for it, a stop does not.
 WAIT_FOR_COORDINATOR_S = 5.0
 TELL_WITHIN_S = 1.0
@@ -213,21 +218,26 @@ def status_of(error: SundogError) -> int:
 
 def carry_out(method: Method, name: str) -> int:
     """Do it and tell the outcome; the exit status."""
-    status, wrong = OK, None
+    status = OK
+    wrong = None
     try:
         {"start": method.start, "stop": method.stop, "probe": method.probe}[name]()
     except Withheld as error:
         say(str(error))
         return DISABLE
     except PermissionError as error:
-        status, wrong = UNPRIVILEGED, SundogError(f"not enough privileges: {error}", "run it as root")
+        status = UNPRIVILEGED
+        wrong = SundogError(f"not enough privileges: {error}", "run it as root")
     except SundogError as error:
-        status, wrong = status_of(error), error
+        status = status_of(error)
+        wrong = error
     except OSError as error:
-        status, wrong = AGAIN, SundogError(f"{name} method: {error}")
+        status = AGAIN
+        wrong = SundogError(f"{name} method: {error}")
     except Exception as error:  # noqa: BLE001 (the coordinator must hear of a type's defect too)
         from sundog.kinds import defect
-        status, wrong = AGAIN, defect(method.type_name, error)
+        status = AGAIN
+        wrong = defect(method.type_name, error)
     if wrong is not None and not isinstance(wrong, NotOnline):
         say(f"{name} method of {method.about['fmri'] or method.type_name}: {wrong}")
     # Who could not be asked need not be told.

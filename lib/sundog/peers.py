@@ -20,7 +20,8 @@ from sundog.link.tcp import sealed
 #: Sent in place of a configuration's digest. An earlier version answers that it has no such configuration.
 REQUEST = hashlib.sha256(b"sundog: a control request follows").digest()
 LARGEST = MAX_MESSAGE_BYTES
-WITHIN_S, LONGEST_S = 5.0, 25 * 3600.0
+WITHIN_S = 5.0
+LONGEST_S = 25 * 3600.0
 #: The next link is tried beside the first when that has not connected by then.
 _NEXT_LINK_S = 0.25
 #: A dead host does not cost the whole limit of a long operation.
@@ -48,7 +49,10 @@ class Peers:
 
     def __init__(self, cluster: Callable[[], Cluster], name: str, key: bytes,
                  members: Optional[Callable[[], Iterable[str]]] = None) -> None:
-        self.cluster, self.name, self._key, self._members = cluster, name, key, members
+        self.cluster = cluster
+        self.name = name
+        self._key = key
+        self._members = members
 
     def others(self) -> List[str]:
         return [node for node in self.cluster().nodes if node != self.name]
@@ -105,7 +109,8 @@ def of_this_host(path: str = CLUSTER) -> Peers:
     """For root's command where no coordinator answers. Raises ConfigProblem."""
     from sundog.config.load import load
     from sundog.resource import parameters
-    cluster, host = load(path, parameters()), os.uname().nodename
+    cluster = load(path, parameters())
+    host = os.uname().nodename
     return Peers(lambda: cluster, host if host in cluster.nodes else host.split(".")[0], load_key(cluster.key_file))
 
 
@@ -137,7 +142,8 @@ def _as_task(work: Coroutine[Any, Any, T]) -> "asyncio.Task[T]":
 
 
 async def _first(who: str, addresses: List[Tuple[str, int]], key: bytes) -> Opened:
-    waiting, tried = list(addresses), []
+    waiting = list(addresses)
+    tried = []
     chosen = None
     error: BaseException = Unreachable(f"{who} has no address on a network of this host")
     try:

@@ -63,10 +63,12 @@ def _patterns(secret: str) -> set[str]:
     import html
     import re
     from urllib.parse import quote, unquote
-    wholes, parts = [secret], []
+    wholes = [secret]
+    parts = []
     url = re.fullmatch(r"\w+://(?:([^/?#]*)@)?[^/?#]*(.*)", secret, re.DOTALL)
     if url:
-        login, rest = url[1] or "", url[2]
+        login = url[1] or ""
+        rest = url[2]
         wholes = [one for one in (login, rest, rest.partition("?")[0]) if len(one) > 1]
         parts = [one for one in re.split(r"[/?#&=;:@]", f"{login}/{rest}") if len(one) >= _SHORTEST_SECRET_PART]
 

@@ -29,7 +29,8 @@ def others() -> list[int]:
                     text = file.read()
             except OSError:
                 continue
-            comm, state = text[text.index("(") + 1:text.rindex(")")], text[text.rindex(")") + 2]
+            comm = text[text.index("(") + 1:text.rindex(")")]
+            state = text[text.rindex(")") + 2]
             if comm not in KERNEL and state != "Z":
                 found.append(int(name))
     return found

@@ -11,17 +11,21 @@ class GetoptError(Exception):
 
 def getopt(argv: list[str], letters: str) -> tuple[list[tuple[str, str]], list[str]]:
     """("-x", value) of each option, and the operands. A letter with a colon behind it takes a value."""
-    found, rest = [], list(argv)
+    found = []
+    rest = list(argv)
     while rest and rest[0].startswith("-") and rest[0] != "-":
         word = rest.pop(0)[1:]
         if word == "-":
             break
         while word:
-            letter, word, value = word[0], word[1:], ""
+            letter = word[0]
+            word = word[1:]
+            value = ""
             valued = f"{letter}:" in letters
             if letter == ":" or letter not in letters or valued and not (word or rest):
                 raise GetoptError(letter)
             if valued:
-                value, word = word or rest.pop(0), ""
+                value = word or rest.pop(0)
+                word = ""
             found.append((f"-{letter}", value))
     return found, rest

@@ -226,7 +226,8 @@ def _locked(folder: Path) -> Iterator[None]:
 
 def add_python_packages(image: Path, names: Sequence[str]) -> None:
     """Copy distributions of this Python environment, and what they require, to where pip puts them on a host."""
-    waiting, copied = list(names), set()
+    waiting = list(names)
+    copied = set()
     while waiting:
         name = waiting.pop()
         try:

@@ -29,7 +29,9 @@ class Platform:
     anet = False                        # `zonecfg create` without -b brings an automatic interface
     zone_instances = False              # each installed zone has an instance svc:/system/zones/zone:NAME, of svc.zones
     zone_unavailable = False            # a zone whose storage cannot be reached has a state for that
-    zone_roots, zone_root = "ROOT", "zbe"       # below ZONEPATH's file system: where a zone's boot environments are
+    # below ZONEPATH's file system: where a zone's boot environments are
+    zone_roots = "ROOT"
+    zone_root = "zbe"
     smf_zone_options = True             # svcs, svcprop, svcadm and svccfg take -z ZONE; svcs and svcadm also -Z
     svcprop_reverses = True             # svcprop prints the last -p first
     zone_fields = ""                    # what `zoneadm list -p` has after the seven common fields
@@ -69,7 +71,8 @@ class Solaris(Platform):
     anet = True
     zone_instances = True
     zone_unavailable = True
-    zone_roots, zone_root = "rpool/ROOT", "solaris"
+    zone_roots = "rpool/ROOT"
+    zone_root = "solaris"
     smf_zone_options = False
     svcprop_reverses = False
     zone_fields = ":-:none:"

@@ -84,7 +84,8 @@ def supply(spec: Spec, places: Places, node: NodeSpec, tell: int) -> None:
 
 def _one_boot(spec: Spec, places: Places, node: NodeSpec, tell: int) -> int:
     """From power-on to the end of the init; the signal that ended it (0: it returned)."""
-    folder, group = places.node(node.name), places.cgroup(node.name)
+    folder = places.node(node.name)
+    group = places.cgroup(node.name)
     cgroups.kill(group)
     cgroups.remove(group)
     network.pause(spec, places, node.name, False)       # the boot before may have been frozen when it ended
@@ -186,7 +187,8 @@ def await_off(places: Places, node: str) -> bool:
 
     False: the node had reset itself, and is on. Raises RuntimeError after 10 s.
     """
-    pid, until = supply_of(places.node(node)), time.monotonic() + _GONE_WITHIN_S
+    pid = supply_of(places.node(node))
+    until = time.monotonic() + _GONE_WITHIN_S
     while pid and not _ends(pid, 0.05):
         if pid_of(places, node):
             return False

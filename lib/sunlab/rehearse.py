@@ -83,7 +83,8 @@ def carry_out(scenario: Scenario, *, keep: bool, tell: Callable[[Outcome], None]
             if outcomes and (outcomes[-1].wrong or outcomes[-1].skipped):
                 outcomes.append(Outcome(step, 0.0, skipped=True))
                 continue
-            began, wrong = time.monotonic(), None
+            began = time.monotonic()
+            wrong = None
             try:
                 if step.kind == "up":
                     if lab is not None:

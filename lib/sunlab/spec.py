@@ -293,7 +293,8 @@ def _networks(reader: Reader, section: Mapping[str, Any]) -> Tuple[Dict[str, str
         other = reader.text(own["switch"])
         if other not in subnets or other in switches or "subnet" in own:
             reader.wrong(own["switch"], "name a network above that has a subnet; this one is in the same")
-        subnets[key], switches[key] = subnets.get(other, ""), other
+        subnets[key] = subnets.get(other, "")
+        switches[key] = other
     return subnets, switches
 
 

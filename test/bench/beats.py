@@ -35,7 +35,9 @@ class Socket:
     """Puts what is sent into the queue of the wire."""
 
     def __init__(self, wire: "Wire", link: str, own: str) -> None:
-        self.wire, self.link, self.own = wire, link, own
+        self.wire = wire
+        self.link = link
+        self.own = own
 
     def sendto(self, datagram: bytes, to: Tuple[str, int]) -> None:
         self.wire.queue.append((self.wire.names[to[0]], self.link, (self.own, to[1]), datagram))
@@ -45,7 +47,8 @@ class Wire:
     """All nodes of a cluster, and the virtual time that they share."""
 
     def __init__(self, cluster: Cluster) -> None:
-        self.cluster, self.now = cluster, 100.0
+        self.cluster = cluster
+        self.now = 100.0
         self.loop = asyncio.new_event_loop()
         self.loop.time = lambda: self.now              # type: ignore[method-assign]
         self.queue: List[Tuple[str, str, Tuple[str, int], bytes]] = []
@@ -91,7 +94,8 @@ class Wire:
                 if core.wake_at(self.now) <= self.now:
                     self.timed(name, self.happen, name, Tick())
             while self.queue:
-                arrived, self.queue = self.queue, []
+                arrived = self.queue
+                self.queue = []
                 for name, link, source, datagram in arrived:
                     self.frames[name] += 1
                     self.timed(name, self.take_in, name, link, source, datagram)

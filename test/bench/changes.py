@@ -24,7 +24,8 @@ CHANGES = {"settings": f"app: {{{WATCHED}}}",
 
 
 def groups(nodes, options, resources):
-    count, start = options.groups, "manual" if options.offline else "automatic"
+    count = options.groups
+    start = "manual" if options.offline else "automatic"
     orders = (nodes[number % len(nodes):] + nodes[:number % len(nodes)] for number in range(count))
     return "groups:\n" + "".join(f"  g{number}: {{nodes: [{', '.join(order)}], start: {start}, "
                                  f"resources: {{{resources}}}}}\n"
@@ -33,7 +34,8 @@ def groups(nodes, options, resources):
 
 def cpu_s(site):
     """Of all processes that the hosts have had, the lab's SMF included."""
-    spaces, total = {os.readlink(f"/proc/{site.lab.pid(node)}/ns/pid") for node in site.nodes}, 0.0
+    spaces = {os.readlink(f"/proc/{site.lab.pid(node)}/ns/pid") for node in site.nodes}
+    total = 0.0
     for pid in filter(str.isdigit, os.listdir("/proc")):
         with suppress(OSError):
             if os.readlink(f"/proc/{pid}/ns/pid") in spaces:
@@ -55,11 +57,14 @@ def in_force_at(site, node, version):
 def measure(site, what, text):
     version = site.status("n1")["config_version"] + 1
     Path(f"/proc/{site.lab.pid('n1')}/root/var/tmp/new.yaml").write_text(text)
-    load, used_s, began_at = os.getloadavg()[0], cpu_s(site), time.time()
+    load = os.getloadavg()[0]
+    used_s = cpu_s(site)
+    began_at = time.time()
     site.lab.exec("n1", ["sundog", "apply", "--yes", "/var/tmp/new.yaml"], check=True, timeout=900)
     for node in site.nodes:
         site.until(f"{node} has it", lambda node=node: in_force_at(site, node, version), 300)
-    over_s, used_s = time.time() - began_at, cpu_s(site) - used_s
+    over_s = time.time() - began_at
+    used_s = cpu_s(site) - used_s
     in_force_s = max(in_force_at(site, node, version) for node in site.nodes) - began_at
     print(f"{what}: in force after {in_force_s:.1f} s, over after {over_s:.1f} s; {used_s:.1f} s of CPU on all hosts "
           f"({os.cpu_count()} cores, load {load:.1f} before)", flush=True)
@@ -75,7 +80,8 @@ def main():
     options = parser.parse_args()
     nodes = tuple(f"n{number + 1}" for number in range(options.hosts))
     with tempfile.TemporaryDirectory() as folder:
-        file, configuration = layout(Path(folder), "change", 141, nodes), Path(folder, "cluster.yaml")
+        file = layout(Path(folder), "change", 141, nodes)
+        configuration = Path(folder, "cluster.yaml")
         head = configuration.read_text().partition("groups:")[0].replace("3s", options.timeout)
         configuration.write_text(head + groups(nodes, options, f"app: {{{APP}}}"))
         with Lab.up(file) as lab:

@@ -83,7 +83,8 @@ def load(site, owner, programs, options):
     pgbench = ["/usr/bin/env", "PGDATABASE=postgres", f"{programs}/pgbench", "-h", "/tmp", "-U", "postgres"]
     site.lab.exec(owner, [*pgbench, "-i", "-q", "-s", "4"], check=True, timeout=300)
     started = site.sh(owner, f"head -3 {DATA}/postmaster.pid")
-    seen, loads = Counter(), []
+    seen = Counter()
+    loads = []
     run = site.lab.popen(owner, [*pgbench, "-n", "-c", str(options.clients), "-j", "2", "-T",
                                  str(int(options.minutes * 60))], stdout=subprocess.PIPE)
     with ExitStack() as stack:

@@ -17,7 +17,8 @@ from lab.single_host import single_host  # noqa: E402
 from lab.watching import Watched, lay_out  # noqa: E402
 from sunlab.lab import Lab  # noqa: E402
 
-SECONDS, NET = 70, 62
+SECONDS = 70
+NET = 62
 
 
 def cpu_s(site, service):

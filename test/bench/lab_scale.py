@@ -70,7 +70,8 @@ def measure(nodes: int, instances: int, idle_s: float) -> Dict[str, float]:
                 while online(lab, node) < instances:
                     time.sleep(0.1)
             up_s = time.monotonic() - began
-            used, since = cpu_s(lab), time.monotonic()
+            used = cpu_s(lab)
+            since = time.monotonic()
             time.sleep(idle_s)
             percent = 100 * (cpu_s(lab) - used) / (time.monotonic() - since)
             return {"nodes": nodes, "instances": instances, "up_s": round(up_s, 2), "idle_percent": round(percent, 2),

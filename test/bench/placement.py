@@ -42,7 +42,8 @@ from sunlab.demo.shop import write_key  # noqa: E402
 from unit.core import large  # noqa: E402
 from unit.daemon.test_three import Machine  # noqa: E402
 
-PLACEMENT_MS, STATUS_MS = 50, 200
+PLACEMENT_MS = 50
+STATUS_MS = 200
 _RUNS = 15
 _STARTS_WITHIN_S = 200
 _GROUP = ("{nodes: any, uses: {cpu: 1}, monitors: {port: {type: tcp, port: 80, resource: app}}, resources: "
@@ -68,7 +69,8 @@ def cpu_ms(work):
 
 def placement_ms(cluster, ledger, lost=0):
     down = dict.fromkeys(large.HOSTS[:lost], "it is not in the cluster now")
-    ledger, peers = large.without(ledger, down), Membership(cluster.nodes, 2.0)
+    ledger = large.without(ledger, down)
+    peers = Membership(cluster.nodes, 2.0)
     return cpu_ms(lambda: placing.place(View(0.0, "n32", cluster, peers, 0.0, 0.0), Draft(ledger), Nodes(down)))
 
 
@@ -88,11 +90,16 @@ def configuration(folder):
 
 async def other_hosts(daemon):
     """A heartbeat of each for every new ledger, and each beat."""
-    seq, told, next_at = 0, None, 0.0
+    seq = 0
+    told = None
+    next_at = 0.0
     while True:
-        ledger, now = daemon.node.ledger, daemon.loop.time()
+        ledger = daemon.node.ledger
+        now = daemon.loop.time()
         if ledger is not told or now >= next_at:
-            seq, told, next_at = seq + 1, ledger, now + daemon.cluster.timing.beat_s
+            seq = seq + 1
+            told = ledger
+            next_at = now + daemon.cluster.timing.beat_s
             daemon.happen(*(Heard("lan", name, f"boot of {name}", 1, Heartbeat(
                 seq, now, ledger.version, f"{number:08x}",
                 tuple(GroupReport(group, one.epoch, "online") for group, one in ledger.groups.items()
@@ -129,7 +136,8 @@ async def status_ms(folder):
     machine.boot()
     await asyncio.sleep(0)
     await machine.run.begun.wait()
-    daemon, until = machine.run.daemon, time.monotonic() + _STARTS_WITHIN_S
+    daemon = machine.run.daemon
+    until = time.monotonic() + _STARTS_WITHIN_S
     others = asyncio.ensure_future(other_hosts(daemon))
     try:
         while sum(hosts := spread(daemon.status())) < large.GROUPS or len(hosts) < len(large.HOSTS):
@@ -149,7 +157,8 @@ async def status_ms(folder):
 def main():
     compileall.compile_dir(TOP / "lib" / "sundog", quiet=2)         # as in an installed package
     cluster = large.cluster()
-    running, first = large.running(cluster), placement_ms(cluster, large.empty(cluster))
+    running = large.running(cluster)
+    first = placement_ms(cluster, large.empty(cluster))
     print(f"load average {os.getloadavg()[0]:.1f}\nledger: {len(pack(running))} bytes\nplacing all: {first:.0f} ms")
     for lost in (1, 15):
         print(f"placing after the loss of {lost}: {placement_ms(cluster, running, lost):.0f} ms", flush=True)

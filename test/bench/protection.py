@@ -73,7 +73,8 @@ def cost(lab: Lab, node: str, seconds: float) -> Dict[str, Any]:
 def stop_and_wait(lab: Lab, nodes: List[str]) -> float:
     """Seconds from SIGSTOP of the owner's daemon to the end of its host."""
     node = owner(lab, nodes)
-    init, pid = lab.init_pids()[node], idle.processes(lab, node)["sundogd"]
+    init = lab.init_pids()[node]
+    pid = idle.processes(lab, node)["sundogd"]
     began = time.monotonic()
     os.kill(pid, signal.SIGSTOP)
     while Path(f"/proc/{init}").exists():

@@ -114,7 +114,8 @@ class Record:
         finally:
             store.close()
         if ledger.version != self.ledger.version:
-            self.ledger, self.written_at = ledger, stamp / 1e9
+            self.ledger = ledger
+            self.written_at = stamp / 1e9
         self._seen = stamp
 
 
@@ -188,7 +189,8 @@ class Scale:
         leader = self.leader()
         pids = {node: pid_of_daemon(self.lab, node) for node in self.nodes}
         frames = {node: ask(self.lab, node)["counters"] for node in self.nodes}
-        before, began = {node: cpu_s(pid) for node, pid in pids.items()}, time.monotonic()
+        before = {node: cpu_s(pid) for node, pid in pids.items()}
+        began = time.monotonic()
         time.sleep(seconds)
         took = time.monotonic() - began
         used = {node: 100 * (cpu_s(pid) - before[node]) / took for node, pid in pids.items()}
@@ -297,7 +299,8 @@ def simulate(count: int) -> Dict[str, Any]:
         found["membership_beyond_s"][kind] = [membership]
         found["settled_beyond_s"][kind] = [settled]
         world.run(10)
-    steps, began = world.steps, time.process_time()
+    steps = world.steps
+    began = time.process_time()
     world.run(10)
     found["step_us"] = round(1e6 * (time.process_time() - began) / (world.steps - steps), 1)
     return found
@@ -305,7 +308,8 @@ def simulate(count: int) -> Dict[str, Any]:
 
 def misses(found: Dict[str, Any]) -> List[str]:
     """The bounds of the design that these figures break."""
-    count, wrong = found["nodes"], []
+    count = found["nodes"]
+    wrong = []
     for kind, values in found["membership_beyond_s"].items():
         median = statistics.median(values)
         if median > BEYOND_S:

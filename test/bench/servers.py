@@ -21,7 +21,9 @@ from sundog.monitor.parts import inside  # noqa: E402
 from sundog.monitor.parts.reserve import Reserve  # noqa: E402
 from unit.monitor.real_servers import SERVERS, private_network, running, zlogin  # noqa: E402
 
-WITHIN_S, HUNG_WITHIN_S, STARTS_S = 5.0, 1.0, 180.0
+WITHIN_S = 5.0
+HUNG_WITHIN_S = 1.0
+STARTS_S = 180.0
 SHORT = {Condition.ONLINE: "good", Condition.FAILED: "bad", Condition.UNKNOWN: "unknown"}
 EXPECTED = {"started": "good", "healthy": "good", "healthy, by zlogin": "good", "refusing": "unknown",
             "hung": "unknown", "hung, long look": "bad", "stopped": "bad"}
@@ -62,7 +64,8 @@ def states(server):
         began_at = time.monotonic()
         return server.look(within_s, **changed), time.monotonic() - began_at
     yield from starting(server)
-    reserve, inside.ZLOGIN = Reserve(), zlogin(server.top)
+    reserve = Reserve()
+    inside.ZLOGIN = zlogin(server.top)
     looks = [look(reserve=reserve) for _ in range(11)]
     yield "healthy", looks[-1][0], statistics.median(took_s for _, took_s in looks)
     yield "healthy, by zlogin", *look(zone="web1")

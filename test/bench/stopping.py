@@ -75,7 +75,8 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as folder, Lab.up(layout(Path(folder), "bend", 95, NODES)) as lab:
         for node in NODES:
             lab.wait_booted(node, 60)
-        bench, inits = Bench(lab), dict(lab.init_pids())
+        bench = Bench(lab)
+        inits = dict(lab.init_pids())
         bench.up()
         for _ in range(arguments.rounds):
             bench.round()

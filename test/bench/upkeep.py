@@ -19,7 +19,9 @@ from sundog.version import VERSION  # noqa: E402
 from sunlab import image  # noqa: E402
 from sunlab.lab import Lab  # noqa: E402
 
-NET, NODES, L = 132, ("n1", "n2", "n3"), 3.0
+NET = 132
+NODES = ("n1", "n2", "n3")
+L = 3.0
 NEWER = "99.0"
 INSTALL = ("tar -xf /var/tmp/newer.tar --no-same-owner --keep-directory-symlink -C / && "
            "find /usr/lib/sundog/lib -name 'version.*.pyc' -delete && "
@@ -59,7 +61,8 @@ def stop_all(site):
 
 
 def unnoticed(site, work):
-    client, began = asking(site.lab, "n3", f"10.{NET}.0.100", 8000, 0.01), time.monotonic()
+    client = asking(site.lab, "n3", f"10.{NET}.0.100", 8000, 0.01)
+    began = time.monotonic()
     work(site)
     *missed, answers = client.communicate("", timeout=10)[0].splitlines()
     print(f"{work.__name__}: {time.monotonic() - began:.0f} s, {answers}, missed: {len(missed)}", *missed, flush=True)

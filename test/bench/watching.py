@@ -86,7 +86,9 @@ def seen(lab: Lab) -> List[str]:
 
 def measure(lab: Lab, seconds: float) -> Dict[str, Any]:
     pids = monitors(lab)
-    own, others, began = sum(map(cpu_s, pids)), sum(map(children_cpu_s, pids)), time.monotonic()
+    own = sum(map(cpu_s, pids))
+    others = sum(map(children_cpu_s, pids))
+    began = time.monotonic()
     pause_s = longest_pause_s(lab, seconds)
     took_s = time.monotonic() - began
     return {"own_percent": 100 * (sum(map(cpu_s, pids)) - own) / took_s,

@@ -63,13 +63,15 @@ def measured(port: int, pid: int, clusters: int, seconds: float) -> Dict[str, fl
     nodes: List[threading.Thread] = [
         threading.Thread(target=beat, args=(port, f"c{number}", name, until, name == "n1"))
         for number in range(clusters) for name in ("n1", "n2")]
-    before, at = cpu_s(pid), time.monotonic()
+    before = cpu_s(pid)
+    at = time.monotonic()
     for node in nodes:
         node.start()
     for node in nodes:
         node.join()
     cpu = 100 * (cpu_s(pid) - before) / (time.monotonic() - at)
-    one, took = Witness("127.0.0.1", port, "c0", "n1", KEY, 5.0), []
+    one = Witness("127.0.0.1", port, "c0", "n1", KEY, 5.0)
+    took = []
     for counter in range(300):
         at = time.monotonic()
         one.exchange(block("n1", counter))

@@ -96,7 +96,9 @@ class Target:
 
 class LabTarget(Target):
     def __init__(self, lab: "Lab", node: str, platform: str) -> None:
-        self.lab, self.node, self.platform = lab, node, platform
+        self.lab = lab
+        self.node = node
+        self.platform = platform
         self.neighbour = "10.86.0.2" if node == "n1" else "10.86.0.1"
         self.spare_disk = "/dev/dsk/c0t1d0s0"
 

@@ -23,7 +23,8 @@ def writer(lone: Target) -> Iterator[LabTarget]:
 
 def boots(host: LabTarget, command: str) -> float:
     """The command ends this boot; when it was given. Returns when the next one is through."""
-    before, at = host.lab.init_pids()[host.node], time.time()
+    before = host.lab.init_pids()[host.node]
+    at = time.time()
     host.run(command)
     while host.lab.init_pids().get(host.node, before) == before:
         assert time.time() < at + 30, f"{command}: the host goes on"

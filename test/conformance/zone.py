@@ -38,7 +38,8 @@ class Zone:
     """`path`: its zonepath."""
 
     def __init__(self, host: Target, name: str) -> None:
-        self.host, self.name = host, name
+        self.host = host
+        self.name = name
         self.path = f"{host.zones}/{name}"
 
     def configure(self) -> None:

@@ -83,7 +83,10 @@ class Storm:
     """One fault after the other, each undone at a random time; `say` gets every one."""
 
     def __init__(self, lab: Lab, dice: random.Random, say: Callable[[str], None], count: Dict[str, int]) -> None:
-        self.lab, self.dice, self.say, self.count = lab, dice, say, count
+        self.lab = lab
+        self.dice = dice
+        self.say = say
+        self.count = count
         self.due: List[Tuple[float, str, Callable[[], None]]] = []
         self.busy: Set[str] = set()     # nodes that are off or frozen
 
@@ -168,7 +171,8 @@ class Storm:
         self.later(f"cut {node} from {peer or 'all'} on {network or 'both networks'} {way}", 0.3, 8.0, self.lab.heal)
 
     def disk(self, fault: str = "") -> None:
-        node, disk = self.victim(), self.dice.choice(FAULTY)
+        node = self.victim()
+        disk = self.dice.choice(FAULTY)
         if node is not None:
             fault = fault or self.dice.choice(_DISK_FAULTS)
             self.lab.disk(node, disk, fault)
@@ -178,18 +182,22 @@ class Storm:
         self.lab.disk(node, disk, "ok")
 
     def daemon(self, name: str = "") -> None:
-        node, name = self.victim(), name or self.dice.choice(("sundogd", "sundogd", "failfast"))
+        node = self.victim()
+        name = name or self.dice.choice(("sundogd", "sundogd", "failfast"))
         if node is not None and kill_daemon(self.lab, node, name):
             self.later(f"daemon {name} of {node} killed", 0.0, 0.0, lambda: None)
 
 
 class Chaos:
     def __init__(self, lab: Lab, folder: Path, seed: int, storm_s: float) -> None:
-        self.lab, self.folder, self.storm_s = lab, folder, storm_s
+        self.lab = lab
+        self.folder = folder
+        self.storm_s = storm_s
         self.dice = random.Random(seed)
         self.report = Report(seed)
         self.events: List[Tuple[float, str, str]] = []
-        self.polls, self.watched = folder / "polls", folder / "watch"
+        self.polls = folder / "polls"
+        self.watched = folder / "watch"
 
     def say(self, text: str) -> None:
         self.events.append((time.time(), "chaos", text))
@@ -228,7 +236,8 @@ class Chaos:
             if node in self.lab.init_pids() and cgroups.frozen(self.lab.places.cgroup(node)):
                 self.lab.thaw(node)
         self.say("healed")
-        began, cleared = time.monotonic(), float("-inf")
+        began = time.monotonic()
+        cleared = float("-inf")
         while not self.all_online():
             if time.monotonic() - began > CALM_WITHIN_S:
                 self.report.violations.append(

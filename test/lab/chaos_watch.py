@@ -28,7 +28,10 @@ from sunlab.places import Places
 EVERY_S = 0.05
 THAW_S = 1.0
 LOCAL = re.compile(r"\|-- (\S+)\n\s+/32 host LOCAL")
-_NETLINK_SOCK_DIAG, _SOCK_DIAG_BY_FAMILY, _NLM_F_REQUEST_DUMP, _TCP_LISTEN = 4, 20, 0x301, 10
+_NETLINK_SOCK_DIAG = 4
+_SOCK_DIAG_BY_FAMILY = 20
+_NLM_F_REQUEST_DUMP = 0x301
+_TCP_LISTEN = 10
 #: nlmsghdr and inet_diag_req_v2: all TCP sockets of IPv4 that listen (sock_diag(7)).
 _WHO_LISTENS = struct.pack("=IHHIIBBxxI48x", 72, _SOCK_DIAG_BY_FAMILY, _NLM_F_REQUEST_DUMP, 0, 0,
                            socket.AF_INET, socket.IPPROTO_TCP, 1 << _TCP_LISTEN)
@@ -75,12 +78,14 @@ def held(signs: FrozenSet[str]) -> FrozenSet[str]:
 
 class Watch:
     def __init__(self, places: Places, out: IO[str]) -> None:
-        self.places, self.out = places, out
+        self.places = places
+        self.out = out
         self.last: Dict[str, Tuple[FrozenSet[str], str]] = {}
         self.beside: Set[Tuple[str, str]] = set()                   # (frozen node, group) while another holds it
         self.thawed: Dict[Tuple[str, str], float] = {}              # the same, since its thaw
         self.double: Set[str] = set()
-        self.looks, self.stopping = 0, False
+        self.looks = 0
+        self.stopping = False
 
     def note(self, what: str, **facts: object) -> None:
         self.out.write(json.dumps({"at": time.time(), "what": what, **facts}) + "\n")

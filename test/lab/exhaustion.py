@@ -43,7 +43,9 @@ class Limited:
     def __init__(self, lab: Lab, node: str, controller: str, free: Iterable[int] = ()) -> None:
         self.top = hierarchy(controller)
         self.group = self.top / f"sunlabtest{os.getpid()}"
-        self.lab, self.node, self.free = lab, node, set(free)
+        self.lab = lab
+        self.node = node
+        self.free = set(free)
 
     def __enter__(self) -> "Limited":
         self.group.mkdir()

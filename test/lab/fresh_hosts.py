@@ -15,7 +15,8 @@ class FreshHosts(Site):
 
     def __init__(self, lab, nodes, group, folder):
         super().__init__(lab, nodes, group)
-        self.folder, self.installations = folder, 0
+        self.folder = folder
+        self.installations = 0
         for node in nodes:
             lab.wait_booted(node, 120)
             lab.freeze(node)

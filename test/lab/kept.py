@@ -94,7 +94,8 @@ class Kept(Asked):
 
     def __init__(self, lab: Lab, folder: Path) -> None:
         super().__init__(lab)
-        self.folder, self.spent = folder, False
+        self.folder = folder
+        self.spent = False
 
     def prepare(self) -> None:
         """Once, between the first boot and the start of the cluster."""

@@ -33,7 +33,8 @@ def resources(group, zones):
 
 
 def lay_out(folder: Path, shape, timeout):
-    zoned, tied = shape.groups if shape.zones else (), len(shape.nodes) % 2 == 0
+    zoned = shape.groups if shape.zones else ()
+    tied = len(shape.nodes) % 2 == 0
     disks = {"c0t0d0s0": {"size": "8M"}, **{f"c0t{group[1:]}d0s0": {"size": "96M"} for group in zoned}}
     place = layout(folder, "shape", NET, shape.nodes, _VOTE if tied else "", disks=disks,
                    files={f"/etc/sundog/zones/{group}.cfg": _ZONE.format(group) for group in zoned})
@@ -48,7 +49,9 @@ def lay_out(folder: Path, shape, timeout):
 
 class Scenario:
     def __init__(self, lab, shape):
-        self.lab, self.shape, self.site = lab, shape, Site(lab, shape.nodes, "g1")
+        self.lab = lab
+        self.shape = shape
+        self.site = Site(lab, shape.nodes, "g1")
 
     def start(self):
         for node in self.shape.nodes:
@@ -80,7 +83,8 @@ class Scenario:
         site = self.site
         site.until("the cluster is whole", self.is_whole, WITHIN_S)
         before = self.homes("n1")
-        node, counts = before["g1"][0], Counter(owner for owner, _ in before.values())
+        node = before["g1"][0]
+        counts = Counter(owner for owner, _ in before.values())
         if fault == "standby dies":
             standbys = [one["node"] for one in site.control("n1").explain("g1")["candidates"] if one["node"] != node]
             node = min(standbys, key=counts.__getitem__)
@@ -91,7 +95,8 @@ class Scenario:
         self.strike(fault, node, ask)
         site.until(f"{fault}: {hit} have left {node}", lambda: (now := self.homes(ask))
                    and all(now[group][0] != node for group in hit), WITHIN_S)
-        took_s, after = time.monotonic() - began, self.homes(ask)
+        took_s = time.monotonic() - began
+        after = self.homes(ask)
         owners = {group: owner for group, (owner, _) in after.items()}
         assert [group for group in before if after[group] != before[group]] == hit
         assert max(Counter(owners.values()).values()) <= self.shape.most, owners

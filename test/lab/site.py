@@ -66,7 +66,9 @@ class Site:
     asks_each_s = 0.1
 
     def __init__(self, lab: Lab, nodes: Tuple[str, ...], group: str = "tcp") -> None:
-        self.lab, self.nodes, self.group = lab, nodes, group
+        self.lab = lab
+        self.nodes = nodes
+        self.group = group
 
     def sh(self, node: str, line: str, check: bool = True) -> str:
         """A shell command's output; without `check`, "" when it fails or the node is off."""

@@ -25,7 +25,10 @@ class Terminal:
     """One command at a terminal of a host. Questions are answered with what the page has behind them."""
 
     def __init__(self, lab: Lab, step: Step, code: str) -> None:
-        self.step, self.code, self.text, self.answered = step, code, "", 0
+        self.step = step
+        self.code = code
+        self.text = ""
+        self.answered = 0
         self.end, inner = pty.openpty()
         self.process: "subprocess.Popen[bytes]" = lab.popen(
             step.host, ["/bin/sh", "-c", step.command], stdin=inner, stdout=inner, stderr=inner)

@@ -42,7 +42,8 @@ class NodeSocket(Local):
 
     def __init__(self, lab, node):
         super().__init__("")
-        self.lab, self.node = lab, node
+        self.lab = lab
+        self.node = node
 
     async def connect(self):
         try:
@@ -56,8 +57,12 @@ class Observer:
     """`samples` is the last scrape of /metrics, and `exit_status` the last one of `sundog health`."""
 
     def __init__(self, site, console):
-        self.site, self.lab, self.console, self.client = site, site.lab, console, console.browser()
-        self.samples, self.exit_status = [], None
+        self.site = site
+        self.lab = site.lab
+        self.console = console
+        self.client = console.browser()
+        self.samples = []
+        self.exit_status = None
 
     def until(self, health, has=(), lacks=(), nodes=None, commands=True, within_s=120.0):
         """Wait until all sources agree on a verdict with this health, all of `has` and none of `lacks`; return it.

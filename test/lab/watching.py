@@ -20,7 +20,8 @@ from sunlab.demo.shop import PARTS, write_key
 from sunlab.lab import Lab, LabError
 
 NODES = ("n1", "n2")
-FILES, ORDERS = "/opt/shop/store.py", "/files/orders"
+FILES = "/opt/shop/store.py"
+ORDERS = "/files/orders"
 #: Where the client asks for a group: the last part of its address, and its port.
 PORTS = {"shop": (101, 80), "files": (102, 7000), "db": (103, 7001), "twin": (104, 0)}
 ZONE = "create -b\nset zonepath=/shop/web1\nset brand=sparse\nset autoboot=false\nset ip-type=shared\n"
@@ -61,7 +62,9 @@ def lay_out(folder: Path, name: str, net: int, wanted: Mapping[str, Mapping[str,
     `watch`: of every resource; empty: as preset. `order`: the nodes of groups that are not to be on n1 first.
     `more`: lines of the configuration.
     """
-    public, private, often = f"10.{net}.0", f"192.168.{net}", f", watch: {watch}" if watch else ""
+    public = f"10.{net}.0"
+    private = f"192.168.{net}"
+    often = f", watch: {watch}" if watch else ""
     lines = ["cluster: site", "key_file: /etc/sundog/key", f"timing: {{timeout: {timeout_s}s}}", "nodes:",
              *(f"  n{n}: {{addresses: [{public}.{n}, {private}.{n}]}}" for n in (1, 2)), "links:",
              f"  private: {{type: lan, network: {private}.0/24}}", f"  public: {{type: lan, network: {public}.0/24}}",

@@ -32,7 +32,8 @@ class WitnessProcess:
     """sundogd --witness on the client `third` of a lab, with its files in `folder`."""
 
     def __init__(self, lab: Any, folder: Path, address: str) -> None:
-        self.lab, self.folder = lab, folder
+        self.lab = lab
+        self.folder = folder
         self.store = folder / "witness"
         self.file = folder / "witness.yaml"
         self.file.write_text(f"listen: {address}:3122\ndirectory: {self.store}\nclusters:\n"
@@ -52,7 +53,8 @@ class WitnessProcess:
         """SIGTERM; its exit status."""
         if self.process is None:
             return 0
-        process, self.process = self.process, None
+        process = self.process
+        self.process = None
         process.send_signal(signal.SIGTERM)
         try:
             return process.wait(20)

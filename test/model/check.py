@@ -119,14 +119,16 @@ def explore(defines: Dict[str, int], without: Optional[str] = None, within_s: fl
 
     `brief`: it has so few states that optimising, and a large table for them, would take longer than exploring.
     """
-    words, model = words_of(defines, without), model_of(defines)
+    words = words_of(defines, without)
+    model = model_of(defines)
     with tempfile.TemporaryDirectory() as place:
         began = time.monotonic()
         shutil.copy(model, place)       # spin looks for a trail beside the model
         _run(place, [*SPIN, *words, model.name])
         _run(place, [*COMPILE, "-O0"] if brief else COMPILE)
         said = _run(place, [*EXPLORE, "-w20"] if brief else EXPLORE, within_s)
-        errors, states = re.search(r"errors: (\d+)", said), re.search(r"(\d+(?:\.\d+e\+\d+)?) states, stored", said)
+        errors = re.search(r"errors: (\d+)", said)
+        states = re.search(r"(\d+(?:\.\d+e\+\d+)?) states, stored", said)
         if errors is None or states is None or "max search depth too small" in said or "out of memory" in said:
             raise RuntimeError(f"spin did not come to an end with {' '.join(words)}:\n{said}")
         story = _run(place, ["spin", "-t", "-g", "-p", *words, model.name]) if errors[1] != "0" else ""

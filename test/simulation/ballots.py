@@ -24,7 +24,9 @@ class Ballots:
     def __init__(self, holders: Iterable[str], chosen: Callable[[Ledger, Ledger], None],
                  alive: Callable[[str, str], bool] = lambda holder, life: True,
                  binds: Callable[[str], None] = lambda writer: None, first: Optional[Ledger] = None) -> None:
-        self.holders, self.alive, self._binds = frozenset(holders), alive, binds
+        self.holders = frozenset(holders)
+        self.alive = alive
+        self._binds = binds
         self.latest = first or Ledger()                                 # `first`: of a forced quorum
         self.by_version: Dict[int, Ledger] = {self.latest.version: self.latest}
         self._chosen = chosen
@@ -35,7 +37,8 @@ class Ballots:
 
     def supersede(self) -> None:
         """Quorum was forced: this chain must still not fork, but what it chooses means nothing any more."""
-        self._chosen, self._binds = lambda before, after: None, lambda writer: None
+        self._chosen = lambda before, after: None
+        self._binds = lambda writer: None
 
     def holder_changed(self, holder: str, life: str, before: Dict[str, Block], after: Dict[str, Block]) -> None:
         """A node's daemon has made its part as a holder durable."""

@@ -52,7 +52,8 @@ def plain(text: str) -> str:
 
 def _constants(node: ast.Assign) -> List[ast.stmt]:
     """mypyc looks up what is not Final in the module's dictionary."""
-    target, value = node.targets[0], node.value
+    target = node.targets[0]
+    value = node.value
     both = isinstance(target, ast.Tuple) and isinstance(value, ast.Tuple)
     pairs = list(zip(target.elts, value.elts)) if both else [(target, value)]
     if len(node.targets) > 1 or not all(ast.unparse(name).isupper() for name, _ in pairs):
@@ -98,14 +99,16 @@ def _write_out(node: ast.ClassDef) -> None:
         lines += ["@property", f"def {one.name}(self) -> {ast.unparse(one.returns)}:",
                   f"    if '{one.name}' not in self._made: self._made['{one.name}'] = self._make_{one.name}()",
                   f"    return self._made['{one.name}']"]
-        one.name, one.decorator_list = f"_make_{one.name}", []
+        one.name = f"_make_{one.name}"
+        one.decorator_list = []
     names = [ast.unparse(one.target) for one in fields if _given(one).get("compare") != "False"]
     same = [f"(self.{name} is other.{name} or self.{name} == other.{name})" for name in names]
     lines += ["def __eq__(self, other: object) -> bool:",
               f"    return isinstance(other, {node.name}) and {' and '.join(same) or 'True'}"]
     if "dataclass" not in kinds:
         lines += ["def __hash__(self) -> int:", f"    return hash(({''.join(f'self.{name}, ' for name in names)}))"]
-    node.decorator_list, node.bases = [], []
+    node.decorator_list = []
+    node.bases = []
     node.body = [one for one in node.body if one not in fields] + ast.parse("\n".join(lines)).body
 
 
@@ -128,7 +131,8 @@ def _argument(field: ast.AnnAssign) -> str:
 
 
 def _kept(field: ast.AnnAssign) -> str:
-    name, given = ast.unparse(field.target), _given(field)
+    name = ast.unparse(field.target)
+    given = _given(field)
     default = given["default"] if "default" in given else f"{given.get('default_factory')}()"
     value = f"{default} if {name} is None else {name}" if given else name
     return f"self.{name}: {ast.unparse(field.annotation)} = {value}"

@@ -78,11 +78,13 @@ class Cures:
         steps = self._steps(name)
         if entry.resets and entry.target is None:
             return                      # the final action
-        world, owner = self.world, entry.owner or ""
+        world = self.world
+        owner = entry.owner or ""
         world.repairs.moved(name, owner, self.cleared_at.get(name, float("-inf")) + _CLEARED_S)
         if any(one.node == owner and one.cause == causes.HOST_FAULT for one in entry.failures):
             return
-        since, version = world.now - _LEAST * world.cluster.recovery.window_s, world.invariants.latest.config_version
+        since = world.now - _LEAST * world.cluster.recovery.window_s
+        version = world.invariants.latest.config_version
         moves = self._moves[name] = [(at, node, then) for at, node, then in self._moves.get(name, ())
                                      if at > max(since, world.machines[node].booted_at) and then == version]
         moves.append((world.now, owner, version))

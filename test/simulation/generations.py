@@ -25,7 +25,8 @@ _EPOCH_S = 1_800_000_000                # the time of day at which a world begin
 
 class Generations:
     def __init__(self, invariants: "Invariants") -> None:
-        self.invariants, self.world = invariants, invariants.world
+        self.invariants = invariants
+        self.world = invariants.world
         self.chains: Dict[int, Ballots] = {0: invariants.ballots}
         self.told: Dict[str, int] = {}                  # machine -> the latest generation that a frame has shown it
         self.watched = False
@@ -40,14 +41,16 @@ class Generations:
 
     def reachable(self, at: str) -> List["Machine"]:
         """The hosts whose coordinators answer a request from there."""
-        wire, nodes = self.world.wire, self.world.known_cluster(self.world.machines[at]).nodes
+        wire = self.world.wire
+        nodes = self.world.known_cluster(self.world.machines[at]).nodes
         return [machine for key, machine in self.world.machines.items()
                 if self.world.is_up(key) and machine.name in nodes
                 and any({(link, at, key), (link, key, at)}.isdisjoint(wire.cuts) for link in wire.qualities)]
 
     def force(self, at: str) -> Optional[forcing.Objection]:
         """`sundog quorum force --yes` on that host; why it is refused, or None."""
-        machine, machines = self.world.machines[at], self.reachable(at)
+        machine = self.world.machines[at]
+        machines = self.reachable(at)
         survivors = [one.node.survivor(one.clock.read()) for one in machines]
         objection = forcing.objection(machine.node.cluster, survivors)
         if objection is None:

@@ -44,7 +44,8 @@ def tried(name: str, attempt: Callable[[], object]) -> Found:
 
 
 def storm(number: int) -> Found:
-    seed, profile = number // len(_PROFILES), _PROFILES[number % len(_PROFILES)]
+    seed = number // len(_PROFILES)
+    profile = _PROFILES[number % len(_PROFILES)]
     every_s = None if profile == "calm" else 2.0
     return tried(f"{profile} seed {seed}", lambda: trial(seed, _STORM_S, every_s, profile=profile))
 
@@ -59,7 +60,8 @@ class Watch:
     """A plugin of pytest: keeps the first failure, stops when the CPU is spent. `only`: one test, by its name."""
 
     def __init__(self, cpu_s: float, only: str = "") -> None:
-        self.cpu_s, self.only = cpu_s, only
+        self.cpu_s = cpu_s
+        self.only = only
         self.found: Found = (None, "")
 
     def pytest_collection_modifyitems(self, items: List[Any]) -> None:
@@ -77,7 +79,8 @@ class Watch:
 
 def tests(cpu_s: float, only: str = "", of: Sequence[str] = _TESTS) -> Found:
     """The tests in pytest, which knows their fixtures and parameters; the path stays as it is."""
-    here, watch = Path(__file__).parent, Watch(cpu_s, only)
+    here = Path(__file__).parent
+    watch = Watch(cpu_s, only)
     quiet = ["-p", "no:cacheprovider", "-p", "no:terminal"]
     pytest.main(["-x", *quiet, "-c", "/dev/null", f"--rootdir={here}", "--import-mode=importlib",
                  *(str(next(here.glob(f"*/test_{name}.py"))) for name in of)], plugins=[watch])

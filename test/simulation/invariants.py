@@ -259,7 +259,8 @@ class Invariants:
         if until > now + Timing(node.voting.writer.own.timeout_s).authority_s + 1e-6:
             self.fail("I11", f"{machine.key} means to lead for {until - now:.3f} s, longer than holders wait for it")
         # A leader's own lease is by its last probe that a majority acknowledged, and outlasts its leadership.
-        probed_at, timing = node.voting.acknowledged_at, Timing(node.ledger.lease_s(node.cluster.timing))
+        probed_at = node.voting.acknowledged_at
+        timing = Timing(node.ledger.lease_s(node.cluster.timing))
         self._leased(machine, probed_at + timing.timeout_s - timing.guard_s)
         (self._led_stale.add if self.generations.is_stale(machine) else self._led_stale.discard)(machine.name)
         if probed_at > machine.woke_at:
@@ -360,11 +361,13 @@ class Invariants:
 
     def _confirmed(self, name: str, old: GroupEntry, new: GroupEntry, after: Ledger) -> None:
         """I10. Only of what is taken by force: an orderly stop has its owner's word."""
-        cluster, owner = self.world.cluster, old.owner
+        cluster = self.world.cluster
+        owner = old.owner
         forced = new.force and not old.force and old.state != OFFLINE and new.holds == old.holds
         if not forced or owner not in cluster.fence or cluster.recovery.fencing != "required":
             return
-        device, member = self.world.devices[owner], after.members[owner]
+        device = self.world.devices[owner]
+        member = after.members[owner]
         # Another boot of the same host is a member, or that host has booted since and stops what came up with it.
         followed = (member.boot_id != old.boot_id and member.hostid == device.machine.hostid) \
             or int(old.boot_id.rpartition(".")[2]) < device.machine.ran_in
@@ -374,7 +377,8 @@ class Invariants:
     # ---- I4
 
     def activated(self, machine: "Machine", effect: effects.Activate) -> None:
-        epoch, boot = effect.permit.epoch, machine.boot_id
+        epoch = effect.permit.epoch
+        boot = machine.boot_id
         known, by = self.epochs.get(effect.group, (0, ""))
         self.world.note(machine.key, f"activate {effect.group}.{epoch}: {effect.permit.why}")
         if epoch < known or (epoch == known and by != boot):
@@ -405,7 +409,8 @@ class Invariants:
 
 def _reaches(state: str, end: str, *, starting: bool) -> bool:
     """Do legal changes lead from one state to the other (through a new start only if `starting`)?"""
-    seen, todo = {state}, [state]
+    seen = {state}
+    todo = [state]
     while todo:
         for after in LEGAL[todo.pop()]:
             if after not in seen and (starting or after != STARTING):

@@ -59,7 +59,8 @@ class Layout:
     """
 
     def __init__(self, seed: int, timeout_s: float, links: int, drift: float) -> None:
-        self.seed, self.drift = seed, drift
+        self.seed = seed
+        self.drift = drift
         self.random = Random(seed)
         self.timeline = Timeline()
         names = tuple(f"link{number}" for number in range(links))

@@ -85,7 +85,8 @@ def main() -> int:
     with ThreadPoolExecutor(arguments.jobs) as pool:
         runs = {pool.submit(tried, one, arguments.cpu, _found_by(known, one)): one for one in mutations}
         for run in as_completed(runs):
-            mutation, verdict = runs[run], run.result()
+            mutation = runs[run]
+            verdict = run.result()
             if not verdict.rule and not mutation.survives:
                 unexplained.append(mutation.name)
             say(verdicts.line(mutation, verdict))

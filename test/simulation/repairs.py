@@ -19,7 +19,8 @@ _LONG = 10                              # of L
 _SLOWEST = 1.1                          # clock
 #: For how long a host has to be whole, by the number of its recent repairs (docs/reference/recovery.md).
 _WAITS_S = (0.0, 30.0, 120.0, 480.0, 1920.0)
-_MOST_MOVES, _WITHIN_S = 8, 120.0
+_MOST_MOVES = 8
+_WITHIN_S = 120.0
 
 
 class Repairs:
@@ -32,7 +33,8 @@ class Repairs:
 
     def look(self, sound: Set[str]) -> None:
         world = self.world
-        before, self._stranded = self._stranded, {}
+        before = self._stranded
+        self._stranded = {}
         if not world.ills.now or world.invariants.latest.upkeep:
             return
         for name, group in world.cluster.groups.items():

@@ -119,7 +119,8 @@ def main(argv: Optional[Sequence[str]] = None) -> int:
     if arguments.replay is not None:
         return replay_file(arguments.replay)
     began = time.perf_counter()
-    summary, seeds = Summary(), seeds_of(arguments)
+    summary = Summary()
+    seeds = seeds_of(arguments)
     whole = many(seeds, arguments, summary)
     say("\n".join(summary.lines(time.perf_counter() - began)))
     if not whole:

@@ -188,10 +188,12 @@ def storms_of_memory() -> None:
 def backup(world: World, key: str) -> Callable[[], None]:
     """A copy of all that a host has; what is returned puts it back, and nothing on the host says that it is older."""
     machine = world.machines[key]
-    copy, counted = machine.stored, machine.incarnation
+    copy = machine.stored
+    counted = machine.incarnation
 
     def put_back() -> None:
-        machine.stored, machine.incarnation = copy, counted
+        machine.stored = copy
+        machine.incarnation = counted
         world.invariants.forgot(machine)
     return put_back
 

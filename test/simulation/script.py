@@ -42,7 +42,8 @@ class Script:
     @classmethod
     def load(cls, path: Path) -> "Script":
         """Raises ValueError with the line when the file is not one that `save` wrote."""
-        head, faults = None, []
+        head = None
+        faults = []
         for number, line in enumerate(path.read_text().splitlines(), 1):
             try:
                 if head is None:
@@ -70,7 +71,8 @@ class Draws:
     def within(self, fault: Optional[Fault], script: Optional[Deque[Any]], call: Callable[[], T]) -> T:
         """Whatever `call` draws belongs to this fault."""
         outer = self._fault, self._script
-        self._fault, self._script = fault, script
+        self._fault = fault
+        self._script = script
         try:
             return call()
         finally:
@@ -78,7 +80,8 @@ class Draws:
 
     def bound(self, call: Callable[..., T]) -> Callable[..., T]:
         """`call` for later, with what it draws then belonging to the fault of now."""
-        fault, script = self._fault, self._script
+        fault = self._fault
+        script = self._script
         return lambda *args: self.within(fault, script, lambda: call(*args))
 
     def pick(self, draw: Callable[[], T], known: Callable[[Any], T]) -> T:

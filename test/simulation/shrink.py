@@ -17,7 +17,8 @@ class Shrinker:
     """`within_s`: seconds of CPU time after which the best so far must do."""
 
     def __init__(self, script: Script, rule: str, within_s: float = 60.0) -> None:
-        self.best, self.rule = script, rule
+        self.best = script
+        self.rule = rule
         self.tries = 0
         self._end = time.process_time() + within_s
         self.broken: Optional[Broken] = None

@@ -12,7 +12,8 @@ class Timeline:
         self._calls: List[Tuple[Callable[..., None], Tuple[Any, ...]]] = []
 
     def at(self, when: float, call: Callable[..., None], *args: Any) -> None:
-        due, place = self._due, len(self._due)
+        due = self._due
+        place = len(self._due)
         while place and due[place - 1] <= when:            # most of what is new is due soon
             place -= 1
         due.insert(place, when)
@@ -35,7 +36,9 @@ class Clock:
     """A host's monotonic clock: its own zero, another one after each boot, and its own rate."""
 
     def __init__(self, timeline: Timeline, offset: float, rate: float) -> None:
-        self.timeline, self.offset, self.rate = timeline, offset, rate
+        self.timeline = timeline
+        self.offset = offset
+        self.rate = rate
         self._stopped_at = float("inf")                 # true time
 
     def read(self) -> float:

@@ -64,7 +64,8 @@ def _run(script: Script, every_s: Optional[float], faults: Optional[Sequence[Fau
     except Broken as broken:
         struck = storm.faults if storm is not None else []
         broken.script = replace(script, faults=tuple(struck))
-        broken.at, broken.lanes = world.now, world.lanes or []
+        broken.at = world.now
+        broken.lanes = world.lanes or []
         raise
     return Result(script.seed, world.now, world.steps, world.wire.frames, storm.counts, world.resets,
                   [took - script.timeout_s for took in world.takeovers], world.codes, tuple(storm.faults),
@@ -130,7 +131,8 @@ def calm(world: World) -> None:
 
 def all_vote(world: World) -> None:
     """The operator wants the first vote holders again: the ledger comes to name them, each with the life it has."""
-    first, holders = world.first, world.first.holders
+    first = world.first
+    holders = world.first.holders
     nodes = {name: replace(spec, votes=first.nodes[name].votes if name in first.nodes else 1)
              for name, spec in world.cluster.nodes.items()}
     if nodes.keys() != first.nodes.keys() and sum(one.votes for one in nodes.values()) + len(holders) in (2, 4):

@@ -51,9 +51,11 @@ class Truthful:
         world.timeline.at(world.now, self._look)
 
     def _look(self) -> None:
-        world, state = self.world, self._present_state()
+        world = self.world
+        state = self._present_state()
         if state != self._state:
-            self._state, self._changed_at = state, world.now
+            self._state = state
+            self._changed_at = world.now
         elif self._changed_at is not None:
             due_at = self._changed_at + self._settling_s()
             if due_at < world.now + self._every_s:
@@ -90,7 +92,8 @@ class Truthful:
 # ---- the verdict
 
 def problems_of(world: "World", leader: "Machine") -> List[Problem]:
-    node, now = leader.node, leader.clock.read()
+    node = leader.node
+    now = leader.clock.read()
     assert node is not None
     reports = {one.name: _report(world, one) for one in world.machines.values()
                if world.is_up(one.key) and one.node is not None and one.node.leader == leader.name}
@@ -107,7 +110,8 @@ def _with_stale_pools(world: "World", ledger: Ledger) -> Ledger:
 
 def _report(world: "World", machine: "Machine") -> NodeReport:
     """As daemon/reports/own.py makes it."""
-    node, name = machine.node, machine.name
+    node = machine.node
+    name = machine.name
     assert node is not None and machine.smf is not None
     report = observe.core_report(node, machine.clock.read())
     problems = [Problem("host-unhealthy", name, name, "its key is not on its disks", "")] if machine.barred else []
@@ -140,7 +144,8 @@ def weaknesses(world: "World") -> Iterator[str]:
             yield f"{group} does not serve"
         if world.mirrors.is_degraded(group):
             yield f"the pool of {group} has lost a half"
-    real, whole = _real_hardware(world), _whole_hardware(world)
+    real = _real_hardware(world)
+    whole = _whole_hardware(world)
     links = tuple(world.wire.qualities)
     # No cluster is meant to survive the loss of its only link, though the side with a quorum disk may.
     for failure in (*world.cluster.nodes, *(whole.electorate - whole.hosts), *(links if len(links) > 1 else ())):
@@ -183,7 +188,8 @@ def _real_hardware(world: "World") -> Hardware:
 
 def _survivors(world: "World", hardware: Hardware, failure: str, groups: List[str]) -> Set[str]:
     """Return the groups that some host with a majority could keep serving after that host, device or link fails."""
-    hosts, links = hardware.hosts - {failure}, [link for link in world.wire.qualities if link != failure]
+    hosts = hardware.hosts - {failure}
+    links = [link for link in world.wire.qualities if link != failure]
     found: Set[str] = set()
     for leader in sorted(hosts):
         heard = {host for host in hosts if host == leader or any(

@@ -20,7 +20,8 @@ seconds of CPU from the start of the look; for those that nothing breaks, as lon
 | core/ | taken out | becomes | found by | after | where, or why not |
 | --- | --- | --- | --- | --- | --- |
 """
-_NOTHING, _NO_VERDICT = "–", "?"
+_NOTHING = "–"
+_NO_VERDICT = "?"
 
 
 @dataclass(frozen=True)
@@ -54,10 +55,13 @@ def page(known: Mapping[str, Verdict]) -> str:
 def _row(mutation: Mutation, verdict: Optional[Verdict]) -> str:
     taken, becomes = (f"`{short(text)}`" if text.strip() else "nothing" for text in (mutation.old, mutation.new))
     if verdict is None:
-        rule, after, how = _NO_VERDICT, "", "not run yet"
+        rule = _NO_VERDICT
+        after = ""
+        how = "not run yet"
     else:
         rule = verdict.rule or (_NOTHING if mutation.survives else _NO_VERDICT)
-        after, how = f"{verdict.cpu_s:.0f} s", _how(mutation, verdict)
+        after = f"{verdict.cpu_s:.0f} s"
+        how = _how(mutation, verdict)
     return f"| {mutation.module} | {taken} | {becomes} | {rule} | {after} | {how} |\n"
 
 

@@ -54,7 +54,8 @@ class World(Looking):
         self.codes: Dict[str, int] = {}                         # journal entries by code
         self._dark: Dict[str, float] = {}                       # group -> when its owner's power went
         self.health: Optional[Health] = None                    # there in trials: liveness while faults go on
-        self.said, self.last_said = 0, ""
+        self.said = 0
+        self.last_said = ""
         self.lanes: Optional[List[Line]] = None                 # the whole story, if wanted
         self._story: Deque[Tuple[float, str, str]] = deque(maxlen=_STORY)
 
@@ -151,7 +152,8 @@ class World(Looking):
         """
         self.wire.heal()
         for partition in self.partitions.values():
-            partition.slowest_s, partition.failing = partition.usual_s, 0.0
+            partition.slowest_s = partition.usual_s
+            partition.failing = 0.0
             partition.unreachable.clear()
             partition.release()
         for device in self.devices.values():
@@ -281,7 +283,8 @@ class World(Looking):
             return
         machine.shelf.add(effect.digest)
         new = self.configurations[effect.digest]
-        old, smf = self.known_cluster(machine), self.smf(machine.key)
+        old = self.known_cluster(machine)
+        smf = self.smf(machine.key)
         change = diff(old, new)
         running = self._held(machine).intersection(change.changed).difference(change.extended)
         stopped = [smf.pause(name, affected(old, new, name)) for name in sorted(running)]

@@ -153,6 +153,7 @@ class Conversation(socketserver.StreamRequestHandler):
                     self.server.changed.wait()
                 if self.server.gone:
                     return
-                new, told = self.server.changes[told:], len(self.server.changes)
+                new = self.server.changes[told:]
+                told = len(self.server.changes)
             for change in new:
                 self.say({"ok": True, "status": change})

@@ -21,7 +21,8 @@ class PauselessClock:
     """`time` may be called from any thread."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
-        self._loop, self._real = loop, loop.time
+        self._loop = loop
+        self._real = loop.time
         now = self._real()
         self._last_tick = now, now      # by the real clock and by this one
 

@@ -9,7 +9,9 @@ from functools import lru_cache
 from itertools import cycle, islice
 from typing import Iterator, Tuple
 
-FIRST, END, BLOCK = 20000, 32000, 500
+FIRST = 20000
+END = 32000
+BLOCK = 500
 
 
 def can_bind(sock: socket.socket, address) -> bool:

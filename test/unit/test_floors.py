@@ -134,7 +134,8 @@ def test_imports_make_no_circle(package: str, largest: int) -> None:
 
     @lru_cache(maxsize=None)
     def reached(name: str) -> frozenset:
-        seen, new = set(), {name}
+        seen = set()
+        new = {name}
         while new:
             seen |= new
             new = {one for last in new for one in arrows[last]} - seen

@@ -34,7 +34,8 @@ def installed(top: Path) -> Path:
 def test_files_of_others_are_not_imported(tmp_path: Path, words: List[str]) -> None:
     top = installed(tmp_path / "host")
     version = "python{}.{}".format(*sys.version_info)
-    here, path = tmp_path / "here", tmp_path / "path"
+    here = tmp_path / "here"
+    path = tmp_path / "path"
     site = tmp_path / f"home/.local/lib/{version}/site-packages"
     for folder in (here, path, site):
         folder.mkdir(parents=True)

@@ -34,7 +34,8 @@ def anchors(page):
 
 def paragraphs(page):
     """An item of a list is one, and so is a cell of a table."""
-    text, row = prose(page), r"(?m)^ *\|.*"
+    text = prose(page)
+    row = r"(?m)^ *\|.*"
     cells = [cell for line in re.findall(row, text) for cell in re.split(r"(?<!\\)\|", line)]
     return cells + re.split(r"\n\n|\n *(?:[*-]|\d+\.) ", re.sub(row + "|^#+ .*", "", text))
 

@@ -51,7 +51,8 @@ def test_text_is_cut_between_words():
     chance = random.Random(1)
     for _ in range(500):
         words = ["w" * chance.randint(1, 14) + "!" for _ in range(chance.randint(1, 40))]
-        text, limit = " ".join(words), chance.randint(40, 200)
+        text = " ".join(words)
+        limit = chance.randint(40, 200)
         for cut in (shorten(text, limit), shorten_message(text, limit)):
             assert len(cut) <= limit and (cut == text) == (len(text) <= limit)
             assert set(cut.replace("...", " ").split()) <= set(words)

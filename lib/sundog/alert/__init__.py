@@ -20,7 +20,8 @@ ANSWER_S = 30.0
 #: In place of an incident's id: the message is the state of the cluster.
 STATE = "state"
 #: The kinds of a message about a problem that lasts. The message about its end has the kind `well`.
-DEGRADED, UNKNOWN = "degraded", "unknown"
+DEGRADED = "degraded"
+UNKNOWN = "unknown"
 #: The kind and the key of the periodic message that says that alerts can be sent.
 PING = "ping"
 #: When `send` has taken so long, the alert counts as failing, and another node sends the message.
@@ -120,7 +121,8 @@ class Message(NamedTuple):
 
 def problem_key(problem: Mapping[str, Any]) -> str:
     """What identifies a problem while it lasts: `vote-lost/holder/witness`, and `@n1` if it is about one node."""
-    subject, node = problem["subject"], problem.get("node")
+    subject = problem["subject"]
+    node = problem.get("node")
     return f"{problem['code']}/{subject['kind']}/{subject['name']}" + (f"@{node}" if node else "")
 
 

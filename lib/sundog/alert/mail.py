@@ -21,7 +21,8 @@ CONFIRMATION_S = 600.0
 LONGEST_SEND_S = CONFIRMATION_S + 60.0
 #: An operator waits for a test.
 _TEST_CONFIRMATION_S = 60.0
-_QUIT_S, _SENDMAIL_S = 5.0, 60.0
+_QUIT_S = 5.0
+_SENDMAIL_S = 60.0
 _SMTP_KEYS = ("server", "port", "tls", "certificate", "user", "password_file", "helo")
 #: The enhanced status code by which Microsoft 365 refuses every login with a password.
 _PASSWORDS_DISABLED = b"5.7.139"

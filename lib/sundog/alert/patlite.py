@@ -9,9 +9,13 @@ from sundog.monitor.parts.words import Host, Port
 TITLE = "warning light"
 EXAMPLE = "{type: patlite, server: 10.0.0.60}"
 SHOWS_STATE = True
-_OFF, _ON, _FLASH, _KEEP = 0, 1, 2, 9
+_OFF = 0
+_ON = 1
+_FLASH = 2
+_KEEP = 9
 _PRODUCTS = {"nh": b"XX", "la6": b"AB", "lr5": b"AB"}
-_ACK, _NAK = b"\x06", b"\x15"
+_ACK = b"\x06"
+_NAK = b"\x15"
 _SEVERITIES = ("error", "warning", "notice")
 
 

@@ -16,14 +16,17 @@ NEEDS = ("pysnmp",)
 NEWER_KEYS = ("engine",)
 #: The boot counter of this node's own engine.
 BOOTS_FILE = "/var/sundog/snmp-boots"
-_TIMES, _ANSWER_S = 4, 5.0
+_TIMES = 4
+_ANSWER_S = 5.0
 _HASHES = {"sha": "HMAC96_SHA", "sha256": "HMAC192_SHA256", "sha512": "HMAC384_SHA512"}
 #: 2020-01-01. The clock of the cluster's engine began then, so it is about the same on all nodes.
 _ENGINE_BEGAN = 1577836800
 _MOST_BOOTS = (1 << 31) - 2
 _SHORTEST_PASSWORD = 8
 #: RFC 3411: an engine ID has an enterprise number, a format (4: text, 5: octets), and at most 27 bytes.
-_TEXT_ID, _OCTETS_ID, _ID_BYTES = b"\x80\x00\x00\x00\x04", b"\x80\x00\x00\x00\x05", 27
+_TEXT_ID = b"\x80\x00\x00\x00\x04"
+_OCTETS_ID = b"\x80\x00\x00\x00\x05"
+_ID_BYTES = 27
 
 
 class Kind(Word):
@@ -155,7 +158,8 @@ async def _notify(p: Params, address: str, message: Message, boots: int) -> str:
     from pysnmp.hlapi.v3arch import asyncio as snmp
 
     from sundog.alert.parts import mibs
-    who, engine = _credentials(snmp, p), _engine(snmp, _own_engine_id(p, message.cluster), boots)
+    who = _credentials(snmp, p)
+    engine = _engine(snmp, _own_engine_id(p, message.cluster), boots)
     transport = snmp.Udp6TransportTarget if ":" in address else snmp.UdpTransportTarget
     target = await transport.create((address, int(p.port)), timeout=_ANSWER_S, retries=_TIMES - 1)
     bindings = mibs.sundog(message) if p.mib == "sundog" else mibs.syslog(message, time.time())

@@ -46,7 +46,8 @@ class Syslog:
     """Follows a journal; `send` takes a priority and a text, and may take its time."""
 
     def __init__(self, send: Callable[[int, str], None] = syslog.syslog, most: int = MOST) -> None:
-        self._send, self._most = send, most
+        self._send = send
+        self._most = most
         self._waiting: Deque[Line] = deque()
         self._lost = 0
         self._more = threading.Condition()
@@ -82,5 +83,6 @@ class Syslog:
             self._more.wait_for(lambda: self._waiting or self._lost)
             if self._waiting:
                 return self._waiting.popleft()
-            lost, self._lost = self._lost, 0
+            lost = self._lost
+            self._lost = 0
         return syslog.LOG_WARNING, f"SYSLOG-LOST {lost} lines are missing: syslogd hung; sundog log has them"

@@ -11,12 +11,14 @@ LIGHT_EACH_S = 30.0
 
 class Beacon:
     def __init__(self, one: Alert, outlet: Outlet) -> None:
-        self.alert, self.outlet = one, outlet
+        self.alert = one
+        self.outlet = outlet
         self._message: Optional[Message] = None
         self._is_blind = False
         self._shown = ""                # the severity at the last turn
         self._next_at = self._retry_at = float("-inf")
-        self._failures, self._error = 0, ""
+        self._failures = 0
+        self._error = ""
 
     @property
     def _every_s(self) -> float:
@@ -24,7 +26,9 @@ class Beacon:
 
     def reconfigure(self, one: Alert) -> None:
         if one != self.alert:
-            self.alert, self._next_at, self._retry_at = one, float("-inf"), float("-inf")
+            self.alert = one
+            self._next_at = float("-inf")
+            self._retry_at = float("-inf")
 
     def update(self, message: Optional[Message], now: float, is_blind: bool = False) -> None:
         """`message` is what this node would send now; None if it is in no state to.
@@ -32,7 +36,8 @@ class Beacon:
         `is_blind`: its coordinator does not answer. It then only takes a light off green, and does not repeat that,
         so that any node that knows the state has the last word.
         """
-        self._message, self._is_blind = message, is_blind
+        self._message = message
+        self._is_blind = is_blind
         for outcome in self.outlet.take_outcomes():
             if outcome.error and outcome.error != self._error:
                 say(f"{self.alert.name}: {outcome.error}")
@@ -56,7 +61,8 @@ class Beacon:
         if is_mine:
             self.outlet.start(self.alert, [self._message])
         else:
-            self._failures, self._error = 0, ""
+            self._failures = 0
+            self._error = ""
 
     def report(self, now: float) -> Dict[str, Any]:
         error = self.outlet.overdue(self.alert) or self._error

@@ -34,11 +34,15 @@ class _Progress:
 class Channel:
     def __init__(self, one: Alert, queue: Queue, deliveries: Deliveries, repeats: Repeats, outlet: Outlet,
                  now: float) -> None:
-        self.alert, self.outlet, self.repeats = one, outlet, repeats
-        self._queue, self._deliveries = queue, deliveries
+        self.alert = one
+        self.outlet = outlet
+        self.repeats = repeats
+        self._queue = queue
+        self._deliveries = deliveries
         self._progress: Dict[Item, _Progress] = {}
         self._sending: Dict[str, Item] = {}
-        self._failures, self._retry_at = 0, 0.0
+        self._failures = 0
+        self._retry_at = 0.0
         self._paused_until = min(max([0.0, *(item.paused_until for item in self.items())]), now + LONGEST_PAUSE_S)
         self.has_claim = False
 
@@ -48,12 +52,16 @@ class Channel:
     def reconfigure(self, one: Alert) -> None:
         """A corrected alert is tried at once."""
         if one != self.alert:
-            self.alert, self._failures, self._retry_at, self._paused_until = one, 0, 0.0, 0.0
+            self.alert = one
+            self._failures = 0
+            self._retry_at = 0.0
+            self._paused_until = 0.0
             self._progress.clear()
 
     def offer(self, due: Due, now: float, wall: float) -> bool:
         """Queue the message if this alert is to get it."""
-        name, message = self.alert.name, due.message
+        name = self.alert.name
+        message = due.message
         wanted = is_for(self.alert, message) and (due.only is None or name in due.only)
         if not wanted and not self._must_follow_up(message.key):
             return False
@@ -81,7 +89,8 @@ class Channel:
         self._review(now)
 
     def _delivered(self, item: Item, message: Message, now: float) -> None:
-        self._failures, self._retry_at = 0, 0.0
+        self._failures = 0
+        self._retry_at = 0.0
         self._deliveries.add(self.alert.name, message, item.state)
         self.repeats.delivered(item.message, now)
         self._queue.drop(item)
@@ -112,7 +121,8 @@ class Channel:
         later: Set[str] = set()
         kept: Dict[Item, _Progress] = {}
         for item in reversed(self.items()):
-            message, progress = item.message, self._progress.get(item, _Progress())
+            message = item.message
+            progress = self._progress.get(item, _Progress())
             is_held = self.repeats.holds(message, now) and self._deliveries.last(item.alert, message.key) is None
             if is_held and not later.isdisjoint(subjects(message)):
                 self.repeats.dropped(message)
@@ -129,7 +139,8 @@ class Channel:
                 later |= subjects(message)
         self._progress = dict(reversed(kept.items()))
         if not kept:
-            self._failures, self._retry_at = 0, 0.0
+            self._failures = 0
+            self._retry_at = 0.0
 
     # ---- what other nodes have delivered
 
@@ -195,7 +206,8 @@ class Channel:
                 and now >= progress.free_since + waits_s[bool(item.message.problem)]]
 
     def _worded(self, item: Item) -> Message:
-        message, missed = item.message, self.repeats.missed(item.message)
+        message = item.message
+        missed = self.repeats.missed(item.message)
         last = self._deliveries.last(item.alert, message.key)
         if last is not None and not message.problem:
             # Another node may have counted further, and a mail server drops a second mail with the same number.

@@ -17,7 +17,8 @@ class SteadyClock:
     """`last_wall` is what the wall clock showed when the previous process last saved, if there was one."""
 
     def __init__(self, folder: str, monotonic: Callable[[], float] = time.monotonic) -> None:
-        self._path, self._monotonic = os.path.join(folder, FILE), monotonic
+        self._path = os.path.join(folder, FILE)
+        self._monotonic = monotonic
         saved = parse_rows(read_object(self._path), float)
         present = monotonic()
         previous = saved.get("monotonic", present)

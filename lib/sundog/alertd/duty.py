@@ -10,7 +10,8 @@ from typing import Any, Dict, List, Mapping, NamedTuple, Optional
 from sundog.alertd import report
 
 #: The time that a node ahead gets: one that reports, and one that does not (an earlier version, or no connection).
-TURN_S, BLIND_TURN_S = 10.0, 30.0
+TURN_S = 10.0
+BLIND_TURN_S = 30.0
 LONGEST_WAIT_S = 60.0
 #: A report of this age says nothing about what its alertd is doing.
 STALE_S = 15.0
@@ -46,7 +47,8 @@ class Duty:
         self._held_until = now + 2 * ELECTION_S
 
     def follow(self, status: Mapping[str, Any], now: float) -> None:
-        self.me, leader = status["node"], status["leader"]
+        self.me = status["node"]
+        leader = status["leader"]
         up = [name for name, node in status["nodes"].items() if node["state"] == "up" or name in (self.me, leader)]
         self._line = sorted(up, key=lambda name: (name != leader, name))
         self._others = sorted(name for name in (up if leader else status["nodes"]) if name != self.me)

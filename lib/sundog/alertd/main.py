@@ -15,7 +15,8 @@ from sundog.solaris import spawner
 from sundog.solaris.lock import OnlyOne
 
 #: Between two looks: while something waits, and otherwise.
-BUSY_S, IDLE_S = 1.0, 3.0
+BUSY_S = 1.0
+IDLE_S = 3.0
 ANSWER_S = 5.0
 #: With this argument, a byte on standard output tells monitord after each look that this process does not hang.
 SIGNS = "--signs"
@@ -49,7 +50,8 @@ class InForce:
 
 def go_on(var: str = "/var/sundog", config: str = "/etc/sundog/cluster.yaml", control: str = CONTROL,
           gives_signs: bool = False) -> None:
-    parent, in_force = os.getppid(), InForce(config)
+    parent = os.getppid()
+    in_force = InForce(config)
     with contextlib.ExitStack() as held:
         try:
             os.makedirs(os.path.join(var, PLACE), 0o700, exist_ok=True)

@@ -46,7 +46,8 @@ def closing_message(cluster: str, incident: str, number: int, opened: Mapping[st
 
 def problem_message(cluster: str, problem: Mapping[str, Any], ended: Optional[float] = None) -> Message:
     """`ended`: when the problem was resolved, by the wall clock; None while it lasts."""
-    lasts, began = ended is None, float(problem["since"])
+    lasts = ended is None
+    began = float(problem["since"])
     name = f"{problem['code']}-{digest(alert.problem_key(problem))[:6]}-{int(began)}"
     headline = clean(problem["message"] if lasts else f"resolved: {problem['message']}", _LONGEST_HEADLINE)
     kind = problem_kind(problem) if lasts else words.WELL

@@ -13,7 +13,8 @@ from sundog.incident import words
 from sundog.incident.model import Incident
 from sundog.incident.times import Reading, seconds
 
-FILE, EARLIER_FILE = "incidents", "notes"
+FILE = "incidents"
+EARLIER_FILE = "notes"
 #: An incident that is over is sent when nothing has followed for so long.
 SETTLES_S = 3.0
 #: One that goes on is sent after so long, and so is what has changed since.
@@ -80,7 +81,8 @@ class Notes:
         return incident.id in self._notes and self._notes[incident.id].opened is not None
 
     def _has_changed(self, incident: Incident, now: float, present: Present) -> bool:
-        state, note = self.states[incident.id], self._notes.get(incident.id)
+        state = self.states[incident.id]
+        note = self._notes.get(incident.id)
         was_opened = self._is_open(incident)
         if incident.asked and not was_opened:
             return False
@@ -109,7 +111,8 @@ class Notes:
 
     def due(self, cluster: str, now: float, wall: float) -> Iterator[Due]:
         for incident in [one for one in self._changed.values() if self._is_due(one, now)]:
-            note, state = self._notes[incident.id], self.states[incident.id]
+            note = self._notes[incident.id]
+            state = self.states[incident.id]
             message = incident_message(cluster, incident, note.messages)
             opened = None if message.resolved else _summary(incident)
             self._notes[incident.id] = Note(state, now, note.messages + 1, opened)

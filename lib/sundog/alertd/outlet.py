@@ -54,7 +54,8 @@ class Outlet:
     """`wake` is called from the thread after each attempt."""
 
     def __init__(self, clock: Callable[[], float], wake: Callable[[], None]) -> None:
-        self._clock, self._wake = clock, wake
+        self._clock = clock
+        self._wake = wake
         self._thread: Optional[threading.Thread] = None
         self._outcomes: Deque[Outcome] = deque()
         self._attempt_at = 0.0
@@ -62,12 +63,14 @@ class Outlet:
 
     def start(self, one: Alert, messages: Sequence[Message], fallback: Optional[Message] = None) -> None:
         """Send in order until one fails. `fallback` is tried if the first fails."""
-        self._attempt_at, self._is_done = self._clock(), False
+        self._attempt_at = self._clock()
+        self._is_done = False
         self._thread = threading.Thread(target=self._send, args=(one, messages, fallback), daemon=True)
         try:
             self._thread.start()
         except RuntimeError as error:
-            self._thread, self._is_done = None, True
+            self._thread = None
+            self._is_done = True
             self._outcomes.append(Outcome(messages[0], str(NoThread(error))))
 
     def _send(self, one: Alert, messages: Sequence[Message], fallback: Optional[Message]) -> None:

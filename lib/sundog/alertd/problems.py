@@ -10,14 +10,17 @@ from sundog.config.model import Cluster
 from sundog.incident.story import Incident
 
 FILE = "problems"
-OPEN, RESOLVED = "open", "resolved"
+OPEN = "open"
+RESOLVED = "resolved"
 #: For a problem that does not say how long it has to last.
 AFTER_S = 60.0
 #: A problem that an incident should report is sent if none has done so after so long.
 UNREPORTED_S = 90.0
 #: The end is sent when the problem has been gone for so long. It doubles each time that the problem comes back within
 #: FLAPS_WITHIN_S, so that a flapping link stays one open alert.
-GONE_S, LONGEST_GONE_S, FLAPS_WITHIN_S = 15.0, 600.0, 3600.0
+GONE_S = 15.0
+LONGEST_GONE_S = 600.0
+FLAPS_WITHIN_S = 3600.0
 #: Further problems of one code are sent as one message.
 MOST_OF_A_CODE = 10
 #: `when: [warning]` asks for the first, and the incident of the failure has told the second.
@@ -96,7 +99,8 @@ class _View:
 
     def __init__(self, cluster: Cluster, status: Mapping[str, Any], unresolved: Sequence[Incident]) -> None:
         problems = status["problems"]
-        self._cluster, self._me = cluster, status["node"]
+        self._cluster = cluster
+        self._me = status["node"]
         self._up = {name for name, node in status["nodes"].items() if node["state"] == "up"}
         self._silenced = {one["node"] for one in problems if one["code"] in _SILENCING}
         self._unheard = (status["nodes"].keys() - self._up) \
@@ -117,7 +121,8 @@ class _View:
         return group is not None and not self._lost.isdisjoint(group.nodes)
 
     def _is_left_to_an_incident(self, problem: Problem) -> bool:
-        node, reporting = problem.get("node"), self._up - self._silenced
+        node = problem.get("node")
+        reporting = self._up - self._silenced
         if self._me in self._silenced and reporting:
             return True                 # The others have the better history.
         if node != self._me and node in reporting:

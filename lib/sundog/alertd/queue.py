@@ -77,7 +77,8 @@ class Queue:
         replaced = self.find(alert, message.key)
         item = Item(path, alert, now, wall, message, state, serial)
         if replaced is not None:
-            item.error, item.paused_until = replaced.error, replaced.paused_until
+            item.error = replaced.error
+            item.paused_until = replaced.paused_until
         self._unwritten[path] = item
         return self._add(item)
 
@@ -126,9 +127,11 @@ class Queue:
 def summary(folder: str, alerts: Mapping[str, Alert]) -> List[Dict[str, Any]]:
     """Each alert with the messages that wait in the files of this node, and why. `keys` names them."""
     now = SteadyClock(folder).now()
-    queue, rows = Queue(folder, now), []
+    queue = Queue(folder, now)
+    rows = []
     for name, one in alerts.items():
-        items, limit = queue.items(name), repeats.Repeats(folder, name, now)
+        items = queue.items(name)
+        limit = repeats.Repeats(folder, name, now)
         rows.append({"alert": name, "type": one.type, "when": list(one.when), "groups": list(one.groups),
                      "waiting": len(items), "trouble": next((item.error for item in items if item.error), ""),
                      "held": sum(limit.holds(item.message, now) for item in items), "ping_s": one.ping_s or None,

@@ -6,9 +6,14 @@ it. `summary` is the evidence for problems and metrics about alerts.
 from typing import Any, Callable, Collection, Dict, Mapping, Optional
 
 #: The states of a node's alertd. UNUSED: no alert is configured. FAILING: it runs, but cannot find out what to send.
-UNUSED, STARTING, OK, FAILING, SILENT = "unused", "starting", "ok", "failing", "silent"
+UNUSED = "unused"
+STARTING = "starting"
+OK = "ok"
+FAILING = "failing"
+SILENT = "silent"
 #: An alertd is silent when its last report is this old, or when its first has not come within FIRST_REPORT_S.
-SILENT_S, FIRST_REPORT_S = 30.0, 60.0
+SILENT_S = 30.0
+FIRST_REPORT_S = 60.0
 
 #: `error`: why it cannot work, or "". `channels`: by alert, what `summary` shows and what duty.py needs.
 #: `deliveries`: as in deliveries.py.
@@ -19,7 +24,8 @@ class LatestReport:
     """`alerts` gives the names of the configured alerts; `clock` is monotonic."""
 
     def __init__(self, alerts: Callable[[], Collection[str]], clock: Callable[[], float]) -> None:
-        self._alerts, self._clock = alerts, clock
+        self._alerts = alerts
+        self._clock = clock
         self._report: Optional[Report] = None
         self._received_at = 0.0
         self._expected_since: Optional[float] = None
@@ -33,7 +39,8 @@ class LatestReport:
         `waiting` counts the messages that are not delivered, `held` those of them that wait for a rate limit, and
         `oldest_s` is the age of the oldest other one. `failing`: the receiver did not take one, and `error` says why.
         """
-        alerts, now = self._alerts(), self._clock()
+        alerts = self._alerts()
+        now = self._clock()
         if not alerts:
             self._report = self._expected_since = None
             return {"state": UNUSED, "age_s": None, "error": "", "channels": []}
@@ -42,14 +49,16 @@ class LatestReport:
         if self._report is None:
             state = STARTING if now - self._expected_since < FIRST_REPORT_S else SILENT
             return {"state": state, "age_s": None, "error": "", "channels": []}
-        age_s, error = now - self._received_at, str(self._report.get("error", ""))
+        age_s = now - self._received_at
+        error = str(self._report.get("error", ""))
         channels = self._report.get("channels", {})
         return {"state": SILENT if age_s >= SILENT_S else FAILING if error else OK, "age_s": round(age_s, 1),
                 "error": error, "channels": [_channel(name, channels[name]) for name in alerts if name in channels]}
 
     def for_peer(self, keys: Collection[str]) -> Dict[str, Any]:
         """What the alertd of another node gets. `keys`: the deliveries that it asks for; empty: all."""
-        summary, report = self.summary(), self._report or {}
+        summary = self.summary()
+        report = self._report or {}
         deliveries = {alert: {key: row for key, row in rows.items() if not keys or key in keys}
                       for alert, rows in report.get("deliveries", {}).items() if rows}
         return {"state": summary["state"], "age_s": summary["age_s"], "channels": report.get("channels", {}),

@@ -17,11 +17,15 @@ def state(cluster: str, found: Sequence[Incident], status: Mapping[str, Any], gr
     is_critical = any(one["severity"] == "critical" for one in problems) \
         or any(one.leaderless or one.finding and not groups for one in open_ones)
     if is_critical or down.intersection(groups or down):
-        kind, severity = words.AWAY, "error"
+        kind = words.AWAY
+        severity = "error"
     elif not groups and any(node["state"] != "up" for node in status.get("nodes", {}).values()):
-        kind, severity = words.HOST_LOST, "warning"
+        kind = words.HOST_LOST
+        severity = "warning"
     elif problems or not status:
-        kind, severity = DEGRADED, "warning"
+        kind = DEGRADED
+        severity = "warning"
     else:
-        kind, severity = words.WELL, "notice"
+        kind = words.WELL
+        severity = "notice"
     return Message(cluster, STATE, 0, (kind,), severity, kind, "", {"groups": [], "nodes": []})

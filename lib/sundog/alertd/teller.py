@@ -41,19 +41,24 @@ class Teller:
 
     def __init__(self, var: str, cluster: Callable[[], Optional[Cluster]], coordinator: Coordinator,
                  wall: Callable[[], float] = time.time, monotonic: Callable[[], float] = time.monotonic) -> None:
-        self._var, self._folder = var, os.path.join(var, PLACE)
-        self._cluster, self._coordinator, self._wall = cluster, coordinator, wall
+        self._var = var
+        self._folder = os.path.join(var, PLACE)
+        self._cluster = cluster
+        self._coordinator = coordinator
+        self._wall = wall
         self._clock = SteadyClock(self._folder, monotonic)
         now = self._clock.now()
         self.queue, self._deliveries = Queue(self._folder, now), Deliveries(self._folder)
         self._notes, self._problems = Notes(self._folder, now, wall()), Problems(self._folder)
-        self._receipts, self._duty = Receipts(self._folder), Duty(now)
+        self._receipts = Receipts(self._folder)
+        self._duty = Duty(now)
         self._channels: Dict[str, Channel] = {}
         self._beacons: Dict[str, Beacon] = {}
         self._history_mark: Any = None
         self._error = ""                # why the history cannot be read
         self._last_wall = self._clock.last_wall or wall()
-        self._asked_at, self._answered_at = float("-inf"), now
+        self._asked_at = float("-inf")
+        self._answered_at = now
         self.woken = threading.Event()
         for path in self.queue.damaged:
             say(f"{path} is damaged, and is removed")
@@ -68,7 +73,8 @@ class Teller:
             return False
         self._configure(cluster)
         status = self._ask(op="status").get("status")
-        now, wall = self._clock.now(), self._wall()
+        now = self._clock.now()
+        wall = self._wall()
         self._read_history(now, wall)
         for channel in self._channels.values():
             channel.update(now)
@@ -101,7 +107,8 @@ class Teller:
         return {**self._channels, **self._beacons}
 
     def _configure(self, cluster: Cluster) -> None:
-        now, queued = self._clock.now(), {name for name, one in cluster.alerts.items() if is_queued(one)}
+        now = self._clock.now()
+        queued = {name for name, one in cluster.alerts.items() if is_queued(one)}
         self._channels = {name: one for name, one in self._channels.items() if name in queued}
         self._beacons = {name: one for name, one in self._beacons.items() if name in cluster.alerts.keys() - queued}
         for name, one in cluster.alerts.items():
@@ -133,7 +140,8 @@ class Teller:
                     say(str(error))
                 self._error = str(error)
                 return
-            self._history_mark, self._error = mark, ""
+            self._history_mark = mark
+            self._error = ""
             found = incidents(history, wall, warnings=True)
             self._notes.follow(found, now, Present(history.now, (wall, self._last_wall)))
         self._last_wall = wall

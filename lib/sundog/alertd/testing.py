@@ -29,7 +29,8 @@ def send_tests(file: str, wanted: str, folder: str, control: str) -> Dict[str, A
     cluster = required(examine_file(file, parameters()))
 
     def tried(one: Alert) -> Dict[str, Any]:
-        error, hint = "", ALERTS.hook(one.type, "hint")
+        error = ""
+        hint = ALERTS.hook(one.type, "hint")
         try:
             alert.send(one.type, one.params, trial(cluster.name, one.name, time.time()))
             if alert.shows_state(one.type):
@@ -75,7 +76,8 @@ def trial(cluster: str, name: str, now: float) -> alert.Message:
 
 
 def _present(cluster: Cluster, one: Alert, folder: str, control: str) -> alert.Message:
-    found, status = [], {}
+    found = []
+    status = {}
     with contextlib.suppress(SundogError):                      # An alert may be tried before the cluster runs.
         found = incidents(read.entries(folder), time.time())
         status = Control(control).status()

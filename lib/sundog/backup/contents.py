@@ -9,7 +9,10 @@ from sundog.errors import SundogError
 from sundog.secret.store import Update, parse_updates
 
 #: The kinds of files of a host.
-KEY, CREDENTIAL, SCRIPT, CONSOLE = "key", "credential", "script", "console"
+KEY = "key"
+CREDENTIAL = "credential"
+SCRIPT = "script"
+CONSOLE = "console"
 
 
 @dataclass(frozen=True)

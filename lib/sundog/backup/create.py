@@ -52,7 +52,8 @@ def _host_files(cluster: Cluster, host: Host, omitted: Dict[str, str]) -> List[H
     console = ""
     with contextlib.suppress(Omitted):
         console = _read(paths.CONSOLE_SETTINGS, CONSOLE).data.decode("utf-8-sig", "replace")
-    named, is_run = paths.named(cluster, console), paths.in_commands(cluster)
+    named = paths.named(cluster, console)
+    is_run = paths.in_commands(cluster)
     optional = {paths.CONSOLE_SETTINGS, *paths.CONSOLE_CERTIFICATE, os.path.normpath(cluster.key_file)}
     # Asked before any file is opened: a file on a suspended pool or a dead server would block for ever.
     local = set(zoneneeds.own(host, list(named)))
@@ -104,7 +105,8 @@ def _read(path: str, kind: str) -> HostFile:
 
 def _names(about: os.stat_result) -> Tuple[str, str]:
     """Owner and group by name, as a reinstalled host may number them differently."""
-    owner, group = str(about.st_uid), str(about.st_gid)
+    owner = str(about.st_uid)
+    group = str(about.st_gid)
     with contextlib.suppress(KeyError):
         owner = pwd.getpwuid(about.st_uid).pw_name
     with contextlib.suppress(KeyError):
@@ -119,7 +121,8 @@ def _pools(cluster: Cluster, omitted: Dict[str, str]) -> Dict[str, str]:
         ledger = state.stored_ledger()
         for entry in ledger.groups.values() if ledger is not None else ():
             known.update(entry.known)
-    pending, pools = restored.pending(), {}
+    pending = restored.pending()
+    pools = {}
     for group in cluster.groups.values():
         for pool in group.pools:
             pools[pool] = known.get(f"pool {pool}") or pending.get(pool, "")

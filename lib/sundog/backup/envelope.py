@@ -104,7 +104,8 @@ def unseal(raw: bytes, passphrase: str, path: str) -> str:
     keys = derive_keys(passphrase, salt, rounds)
     if not hmac.compare_digest(keys.check, check):
         raise WrongPassphrase(f"wrong passphrase for {path}", "use the passphrase that was given to 'sundog backup'")
-    body, mac = raw[:-2 * _DIGEST], raw[-2 * _DIGEST:-_DIGEST]
+    body = raw[:-2 * _DIGEST]
+    mac = raw[-2 * _DIGEST:-_DIGEST]
     if not hmac.compare_digest(hmac.digest(keys.mac, body, "sha256"), mac):
         raise BadBackup(f"{path} was altered after it was written: its authentication fails", _OTHER_COPY)
     ciphertext = base64.b64encode(body[HEADER.size:]).decode()

@@ -56,7 +56,8 @@ def of_console(text: str) -> List[str]:
         pending = [yaml.compose(text, yaml.SafeLoader)]
     except (yaml.YAMLError, RecursionError):
         return []
-    found, seen = [], set()
+    found = []
+    seen = set()
     while pending:
         node = pending.pop()
         if not isinstance(node, yaml.MappingNode) or id(node) in seen:

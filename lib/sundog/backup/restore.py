@@ -20,7 +20,9 @@ from sundog.secret.store import SecretStore
 from sundog.solaris.run import Run
 
 #: What becomes of the votes. REJOIN keeps them, because another node has the ledger.
-RESET, KEEP, REJOIN = "reset", "keep", "rejoin"
+RESET = "reset"
+KEEP = "keep"
+REJOIN = "rejoin"
 
 
 @dataclass(frozen=True)
@@ -61,7 +63,8 @@ def make_plan(backup: Backup, options: Options, coordinator_runs: bool, run: Run
         step("checking that no cluster uses the vote holders")
         survey = votes.Survey(cluster, plan.node, backup.key, backup.data_by_path(), options.force, cleanup)
         survey.inspect_all()
-        plan.holders, plan.holders_snapshot = survey.stale, votes.require_idle(survey.stale)
+        plan.holders = survey.stale
+        plan.holders_snapshot = votes.require_idle(survey.stale)
         plan.warnings += survey.warnings + _signs_of_age(plan)
     plan.warnings += [rights.describe_missing(one) for one in backup.contents.rights
                       if not rights.has_account(one.user)]

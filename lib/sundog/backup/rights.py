@@ -46,7 +46,8 @@ def describe_missing(rights: UserRights) -> str:
 
 def grant(run: Run, users: Tuple[UserRights, ...]) -> Tuple[bool, List[str]]:
     """Add the rights of those that have an account. Returns whether that changed any, and what failed."""
-    changed, failures = False, []
+    changed = False
+    failures = []
     for rights in users:
         if not has_account(rights.user):
             continue

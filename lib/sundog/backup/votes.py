@@ -75,7 +75,9 @@ class Survey:
                                      "if it returns with old votes, repeat the restore")
 
     def _inspect_disk(self, holder: DiskHolder) -> None:
-        device, name, nodes = holder.on(self.node), self.cluster.name, tuple(sorted(self.cluster.nodes))
+        device = holder.on(self.node)
+        name = self.cluster.name
+        nodes = tuple(sorted(self.cluster.nodes))
         found, blocks = initdisk.inspect(device, name, nodes, self.key)
         if found is None:
             return                      # the first coordinator labels a blank partition

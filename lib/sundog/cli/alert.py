@@ -71,7 +71,8 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
     else:
         from sundog.alertd.testing import send_tests
         answer = send_tests(file, alert or "", DIRECTORY, session.path)
-    results, warnings = answer["alerts"], answer.get("warnings", [])
+    results = answer["alerts"]
+    warnings = answer.get("warnings", [])
     ok = all(one["ok"] for one in results)
     lines = [f"{one['alert']}: {'sent' if one['ok'] else show.printable(one['error'])}"
              + (f" ({one['hint']})" if one["hint"] else "") for one in results]

@@ -171,7 +171,8 @@ def votes(cluster: Cluster) -> str:
     if any(isinstance(holder, ZooKeeperHolder) for holder in cluster.holders.values()):
         return "ZooKeeper keeps the ledger: any one node that reaches the ensemble carries on, none without it"
     found = voters(cluster)
-    count, names = len(found), ", ".join(map(str, found))
+    count = len(found)
+    names = ", ".join(map(str, found))
     if count == 1:
         return f"1 vote ({names}), which must not fail"
     said = f"{count} votes ({names}): {(count - 1) // 2 or 'none'} of them may fail"

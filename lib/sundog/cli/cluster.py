@@ -109,9 +109,14 @@ def carry_out(session: Session, request: str, groups: Groups, timeout: "float | 
                 aim = Aim("offline" if stops else "online", name, "", before)
                 with goes_on(f"the {'stop' if stops else 'start'} of the cluster"):
                     end = wait_for(session, aim, lines, begin + timeout)
-                ok, said, remedy = end.ok, end.text, end.remedy and _ANYWAY
+                ok = end.ok
+                said = end.text
+                remedy = end.remedy and _ANYWAY
             except TimedOut as error:
-                ok, said, remedy, late = False, error.what, error.remedy, True
+                ok = False
+                said = error.what
+                remedy = error.remedy
+                late = True
             took = round(time.monotonic() - begin, 3)
             ends[name] = {"ok": ok, "text": said, "elapsed_s": took}
             troubles += [] if ok else [(said, remedy)]

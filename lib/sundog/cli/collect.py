@@ -21,7 +21,9 @@ from sundog.solaris.run import run as run_command
 if TYPE_CHECKING:
     from sundog.cli.parts.anonymous.anonymizer import Anonymizer
 
-ETC, VAR, LOGS = "/etc/sundog", "/var/sundog", "/var/svc/log"
+ETC = "/etc/sundog"
+VAR = "/var/sundog"
+LOGS = "/var/svc/log"
 COMMAND_S = 20.0
 #: Of each log of SMF: its end.
 LOG_BYTES = 256 << 10

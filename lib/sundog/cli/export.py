@@ -46,12 +46,14 @@ def command(session: Session, directory: Optional[str], version: Optional[int], 
         raise click.UsageError("--from and --version exclude each other")
     found = changes.texts(changes.from_file(session, origin)[0]) if origin \
         else session.control.ask(op="export", version=version)
-    source, files = found["source"], found["files"]
+    source = found["source"]
+    files = found["files"]
     if overlay:
         source, files = overlaid(overlay, source, files)
     elif not origin:
         status = session.control.status()
-        base, name = status["config_version"] if version else found["version"], status["cluster"]
+        base = status["config_version"] if version else found["version"]
+        name = status["cluster"]
         source = f"{stamp.line(base, name)}\n{stamp.split(source, name)[0]}"
     answer = {"ok": True, "version": found.get("version"), "source": source, "files": files}
     if directory:

@@ -321,7 +321,8 @@ def operate(session: Session, request: str, words: Sequence[str], dry_run: bool,
 
 def carry_out_all(session: Session, aims: Sequence[Aim], timeout: Optional[float], anyway: bool) -> None:
     """Side by side; one that fails stops no other. Raises Failed, or TimedOut where that is all that went wrong."""
-    deadline, late = time.monotonic() + (timeout or 0.0), []
+    deadline = time.monotonic() + (timeout or 0.0)
+    late = []
     ends = all_begun(session, aims, anyway)
     status: Mapping[str, Any] = {}
     for aim in (aim for aim in aims if timeout is not None and ends[aim.group].ok):
@@ -433,7 +434,8 @@ def wait_for(session: Session, aim: Aim, lines: Lines, deadline: float) -> End:
 
 def follow(session: Session, aim: Aim, lines: Lines, deadline: float, progress: Progress) -> End:
     now = group_of(session.control.status(), aim)
-    doubt_at, known_at = time.monotonic() + QUIET_S, time.monotonic() + KNOWN_AFTER_S
+    doubt_at = time.monotonic() + QUIET_S
+    known_at = time.monotonic() + KNOWN_AFTER_S
     while True:
         end = judge(aim, now)
         if end is not None:
@@ -449,12 +451,14 @@ def follow(session: Session, aim: Aim, lines: Lines, deadline: float, progress: 
                 else unmoved(aim, now) if time.monotonic() >= known_at else None
             if end is not None:
                 return end
-            told, doubt_at = group_of(session.control.status(), aim), time.monotonic() + QUIET_S
+            told = group_of(session.control.status(), aim)
+            doubt_at = time.monotonic() + QUIET_S
         else:
             answer = lines.next(max(min(deadline, doubt_at) - time.monotonic(), 0.001))
             told = group_of(answer["status"], aim) if answer and "status" in answer else now
         if told != now:
-            now, doubt_at = told, time.monotonic() + QUIET_S
+            now = told
+            doubt_at = time.monotonic() + QUIET_S
 
 
 def present(aim: Aim, now: Optional[Entry]) -> str:

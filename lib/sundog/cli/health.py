@@ -93,7 +93,8 @@ def without_separator(text: str) -> str:
 
 def summary(status: Status) -> str:
     """A pager shows only this line, so it has the worst problem."""
-    counts, found = _counts(status), status["problems"]
+    counts = _counts(status)
+    found = status["problems"]
     unknown = f" ({counts['groups_unknown']} unknown)" if counts["groups_unknown"] else ""
     text = (f"cluster {status['cluster']} is {status['health']}: "
             f"{counts['groups_serving']} of {counts['groups_wanted']} groups serving{unknown}, "
@@ -105,7 +106,8 @@ def summary(status: Status) -> str:
 
 def performance_data(status: Status) -> str:
     """label=value;warn;crit;min;max. There are no thresholds: the coordinator judges."""
-    counts, severities = _counts(status), Counter(problem["severity"] for problem in status["problems"])
+    counts = _counts(status)
+    severities = Counter(problem["severity"] for problem in status["problems"])
     return " ".join([f"groups_serving={counts['groups_serving']};;;0;{counts['groups_wanted']}",
                      f"nodes_up={counts['nodes_up']};;;0;{len(status['nodes'])}",
                      *(f"problems_{severity}={severities[severity]};;;0" for severity in SEVERITIES)])

@@ -68,7 +68,8 @@ def command(session: Session, name: Optional[str], links: Tuple[str, ...], vote_
     asks = not session.json and at_a_terminal()
     if name is None and not asks:
         raise click.UsageError("the cluster needs a name: --name NAME")
-    node, found = here.own_name(), here.seats(run)
+    node = here.own_name()
+    found = here.seats(run)
     if not found:
         raise SundogError("this host has no address by which others could reach it",
                           "give it one: ipadm create-addr; 'ipadm show-addr' lists those that there are")

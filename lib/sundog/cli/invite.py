@@ -69,7 +69,8 @@ def receive(session: Session, home: Home, cluster: Cluster, port: int, hosts: in
     def tell(text: str) -> None:
         click.echo(harmless(text), err=session.json)
 
-    reception, words = Reception(home, tell, hosts), code.make()
+    reception = Reception(home, tell, hosts)
+    words = code.make()
     door = Door(words, certificate(), reception.welcome, tell)
     try:
         listening = door.open(cluster.nodes[own].addresses, port)

@@ -57,13 +57,15 @@ def change(session: Session, file: str, away: Tuple[str, ...]) -> None:
       (umask 077; openssl rand -base64 32 > /root/new-key)     # once, then copied to every node
       sundog key change /root/new-key
     """
-    cluster, here = configuration(), os.uname().nodename.split(".")[0]
+    cluster = configuration()
+    here = os.uname().nodename.split(".")[0]
     if here not in cluster.nodes:
         raise ConfigProblem(f"this host is called {here}, and is no node of {cluster.name}", "type it on the nodes")
     if not os.path.exists(file):
         raise ConfigProblem(f"{file} is not there", "all nodes need the same one: copy it from the node that has it; "
                             f"on the first alone make it: (umask 077; openssl rand -base64 32 > {file})")
-    own, new = load_key(cluster.key_file), load_key(file)
+    own = load_key(cluster.key_file)
+    new = load_key(file)
     if new.also:
         raise ConfigProblem(f"{file}: it holds two keys", "name a file with the new one alone")
     if own.also and new not in accepted(own):

@@ -63,7 +63,8 @@ def add(session: Session, name: str, addresses: Tuple[str, ...], comment: str) -
     from sundog.cli.here.configuration import brought, in_force, of_nodes
     from sundog.config.edit import CannotEdit, with_node
     from sundog.config.install import DIRECTORY
-    base, old = session.control.status()["config_version"], in_force(session)
+    base = session.control.status()["config_version"]
+    old = in_force(session)
     if name in old.nodes:
         raise CannotEdit(f"{name} is a node of the cluster already", "sundog node list")
     quoted = ", ".join(f'"{one}"' if ":" in one else one for one in addresses)
@@ -97,7 +98,8 @@ def remove(session: Session, name: str, comment: str) -> None:
     from sundog.cli.apply import put_in_force
     from sundog.cli.here.configuration import in_force, of_nodes, removal_warnings
     from sundog.config.edit import without_node
-    base, old = session.control.status()["config_version"], in_force(session)
+    base = session.control.status()["config_version"]
+    old = in_force(session)
     new = of_nodes(without_node(old.source, name), {*old.nodes} - {name})
     text, version = put_in_force(session, new, comment, base)
     session.record_change()

@@ -108,7 +108,8 @@ def disk_spec(disks: Tuple[str, ...]) -> str:
 
 def witness_spec(where: str) -> str:
     """ADDRESS, ADDRESS:PORT or [IPV6]:PORT as the value of a holder."""
-    address, port = where, ""
+    address = where
+    port = ""
     if where.startswith("[") or where.count(":") == 1:
         address, _, port = where.strip("[").replace("]", "").rpartition(":") if not where.endswith("]") \
             else (where.strip("[]"), "", "")

@@ -15,7 +15,8 @@ from sundog.incident import read
 from sundog.incident.experience import experience
 
 _MOST_PAIRS = 10
-_SEED, _WITHIN_S = 1, 300
+_SEED = 1
+_WITHIN_S = 300
 #: The coordinator's own limit, and some.
 _ANSWER_S = 180.0
 

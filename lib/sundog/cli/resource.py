@@ -69,11 +69,13 @@ def restart(session: Session, resource: str, wait: bool, timeout: float) -> None
     group, name = freezing.in_force(session, "resource", resource)
     if wait:
         timeout = min(timeout + extension_s([session.control.status()["groups"][group]]), LONGEST_RESTART_WAIT_S)
-    label, begin = freezing.label(group, name), time.monotonic()
+    label = freezing.label(group, name)
+    begin = time.monotonic()
     with goes_on(f"the restart of {label}"):
         answer = resources.ask(session, f"sundog group restart {group}", math.ceil(timeout) if wait else 0,
                                op="resource-restart", group=group, resource=name, by=asker())
-    took, node = time.monotonic() - begin, answer["node"]
+    took = time.monotonic() - begin
+    node = answer["node"]
     session.record_change()
     session.facts.update(group=group, resource=name, node=node, resources=answer["resources"], result=answer["result"])
     if answer["result"] == "failed":

@@ -51,7 +51,8 @@ def command(session: Session, file: str, passphrase_file: Optional[str], list_on
         require_global_zone()
     raw = envelope.read(file)
     backup = verify.open_backup(raw, read_hidden(passphrase_file, "passphrase", twice=False), file)
-    contents, summary = backup.contents, backup.contents.summary()
+    contents = backup.contents
+    summary = backup.contents.summary()
     origin = harmless(f"the backup of cluster {contents.cluster} that was made on {contents.host} at {contents.time}")
     if list_only:
         session.say("\n".join([f"{file} is {origin}:", *describe(summary)]), {"ok": True, "file": file, **summary})

@@ -99,7 +99,8 @@ def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool)
     from sundog.secret.store import SecretStore
     cluster = configuration.on_disk() if os.path.exists(configuration.path()) else None
     check_against(cluster, name, value is None, force)
-    store, here = SecretStore(), os.uname().nodename.split(".")[0]
+    store = SecretStore()
+    here = os.uname().nodename.split(".")[0]
     store.check_change(name, value)
     changed = not dry_run and store.change(name, value, asker())
     if changed:

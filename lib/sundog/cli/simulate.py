@@ -57,7 +57,8 @@ def of_cluster(session: Session, failing: List[str]) -> Dict[str, Any]:
 
 
 def text(answer: Mapping[str, Any]) -> str:
-    quorum, homeless = answer["quorum"], answer["homeless"]
+    quorum = answer["quorum"]
+    homeless = answer["homeless"]
     failed = ", ".join(one["name"] for one in answer["failed"])
     verdict = f"no home for {', '.join(homeless)}" if homeless else "every group has a home"
     head = [f"{f'Without {failed}' if failed else 'With no failure'}: {verdict}.",

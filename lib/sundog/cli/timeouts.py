@@ -81,7 +81,8 @@ def show(session: Session) -> None:
       sundog timeouts show --json | jq .wait_s
     """
     status = session.control.status()
-    now, rows = timeouts_of(status), [one for one in status.get("maintenance", ()) if "factor" in one]
+    now = timeouts_of(status)
+    rows = [one for one in status.get("maintenance", ()) if "factor" in one]
     head = f"timing.timeout is {now['timeout_s']:g} s; a silent host loses its groups after {now['wait_s']:g} s"
     if now["wait_s"] > now["lease_s"]:
         head += ", until the last long lease is over"

@@ -26,7 +26,8 @@ class Here:
     """This host, as one that plays along."""
 
     def __init__(self, log: Log) -> None:
-        self.run, self.log = Recorder(), log
+        self.run = Recorder()
+        self.log = log
         self.player = Player(self.run)
         self.name = os.uname().nodename
 

@@ -154,7 +154,8 @@ def _patience(session: Session, status: Status, factor: float, for_s: int) -> It
 
 
 def _upgrade(session: Session, node: str, call: Sequence[str], within_s: float, go_on: str) -> Dict[str, Any]:
-    before, began = session.control.status(), time.monotonic()
+    before = session.control.status()
+    began = time.monotonic()
     _tell(session, f"{node}: upgrading")
     try:
         exit_status = subprocess.run(call, stdout=_STDERR, check=False).returncode
@@ -175,10 +176,13 @@ def _upgrade(session: Session, node: str, call: Sequence[str], within_s: float, 
 
 def _until_well(session: Session, node: str, before: Status, within_s: float, go_on: str) -> Status:
     """The status when one new coordinator has run there for two time-outs, in which one that dies would show."""
-    well_since, run = time.monotonic(), before["nodes"][node]["run"]
-    until, old = well_since + within_s, run
+    well_since = time.monotonic()
+    run = before["nodes"][node]["run"]
+    until = well_since + within_s
+    old = run
     while True:
-        last, now = run, time.monotonic()
+        last = run
+        now = time.monotonic()
         try:
             status = session.control.status()
             run = status["nodes"][node]["run"]

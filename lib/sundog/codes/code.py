@@ -1,7 +1,9 @@
 """What is said of one code of the journal."""
 from typing import NamedTuple
 
-NOTICE, WARNING, ERROR = "notice", "warning", "error"
+NOTICE = "notice"
+WARNING = "warning"
+ERROR = "error"
 
 
 class Code(NamedTuple):

@@ -79,7 +79,8 @@ def diff(old: Cluster, new: Cluster) -> Diff:
 
 def affected(old: Cluster, new: Cluster, name: str) -> List[str]:
     """The resources of a group of `old` that have to stop: those that change or are removed, and their dependents."""
-    before, after = old.groups[name].resources, new.groups[name].resources
+    before = old.groups[name].resources
+    after = new.groups[name].resources
     found = {one.name for one in before if one not in after or any(
         word in old.files and old.files[word] != new.files.get(word) for word in one.words)}
     while True:

@@ -91,7 +91,8 @@ def without_node(text: str, name: str) -> str:
 
 def _places(root: Node) -> List[Tuple[str, ...]]:
     """Where a configuration has something for each node; serial lines as a whole."""
-    links, quorum = _child(root, "links"), _child(root, "quorum")
+    links = _child(root, "links")
+    quorum = _child(root, "quorum")
     holders = _child(quorum[1], "holders") if quorum is not None else None
     found: List[Tuple[str, ...]] = [("fence",), ("protection", "watchdog", "addresses")]
     for path, section in ((("links",), links), (("quorum", "holders"), holders)):
@@ -102,13 +103,15 @@ def _places(root: Node) -> List[Tuple[str, ...]]:
 
 def _is_line_of(link: Node, name: str) -> bool:
     """Is it a serial line with an end at this node?"""
-    kind, ends = _child(link, "type"), _child(link, "nodes")
+    kind = _child(link, "type")
+    ends = _child(link, "nodes")
     return kind is not None and kind[1].value == "serial" and ends is not None and isinstance(ends[1], SequenceNode) \
         and any(end.value == name for end in ends[1].value)
 
 
 def _at(text: str, path: Tuple[str, ...]) -> Optional[Pair]:
-    node, pair = _root(text), None
+    node = _root(text)
+    pair = None
     for key in path:
         pair = _child(node, key)
         if pair is None:
@@ -133,7 +136,8 @@ def _drop(text: str, parent: Pair, name: str) -> str:
 
 def _out_of_groups(text: str, name: str) -> str:
     """The text in which no group that has other nodes has this one."""
-    kept, done = [], 0
+    kept = []
+    done = 0
     for begin, end in _mentions_in_groups(text, name):
         kept.append(text[done:begin])
         done = end
@@ -149,7 +153,8 @@ def _mentions_in_groups(text: str, name: str) -> Iterator[Tuple[int, int]]:
         place = next((place for place, one in enumerate(items) if one.value == name), None)
         if nodes is None or place is None or len(items) == 1:
             continue
-        begin, end = items[place].start_mark.index, items[place].end_mark.index
+        begin = items[place].start_mark.index
+        end = items[place].end_mark.index
         if not getattr(nodes[1], "flow_style", True):
             yield text.rfind("\n", 0, begin) + 1, _line_end(text, end)
         elif place + 1 < len(items):
@@ -193,7 +198,8 @@ def _replace(text: str, pair: Pair, entry: str) -> str:
 
 
 def _without(text: str, mapping: MappingNode, pair: Pair) -> str:
-    begin, end = pair[0].start_mark.index, _end(pair[1])
+    begin = pair[0].start_mark.index
+    end = _end(pair[1])
     if not mapping.flow_style:
         return text[:text.rfind("\n", 0, begin) + 1] + text[_line_end(text, end):]
     place = mapping.value.index(pair)

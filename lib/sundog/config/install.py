@@ -54,7 +54,8 @@ def places(source: str, files: Mapping[str, str], directory: str) -> Dict[str, s
 
 def _is_free(directory: str, name: str, text: str) -> bool:
     """Is there nothing beside cluster.yaml by that name but the file that has travelled, as it was or will be?"""
-    path, travelled = place(directory, name), place(directory, f"{TRAVELLING}/{name}")
+    path = place(directory, name)
+    travelled = place(directory, f"{TRAVELLING}/{name}")
     there = _bytes(path)
     return not os.path.lexists(path) or there is not None and there in (text.encode(), _bytes(travelled))
 
@@ -72,7 +73,8 @@ def _apart(directory: str) -> Sequence[str]:
 
 def named(directory: str, name: str) -> str:
     """The path of what a cluster.yaml in `directory` names: beside it, or where that is another file, in the folder."""
-    path, travelled = os.path.join(directory, name), os.path.join(directory, TRAVELLING, name)
+    path = os.path.join(directory, name)
+    travelled = os.path.join(directory, TRAVELLING, name)
     return travelled if name in _apart(directory) or not os.path.lexists(path) and os.path.exists(travelled) else path
 
 

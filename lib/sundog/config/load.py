@@ -67,7 +67,8 @@ def examine_file(path: str, types: Mapping[str, type], in_force: bool = False) -
     def fetch(file: str) -> str:
         return text_of(Path(named(str(Path(path).parent), file)))
 
-    reading, folder = examine(text, name=path, types=types, fetch=fetch, in_force=in_force), str(Path(path).parent)
+    reading = examine(text, name=path, types=types, fetch=fetch, in_force=in_force)
+    folder = str(Path(path).parent)
     others = hidden(folder, reading.cluster.files) if reading.cluster else ()
     return reading._replace(problems=reading.problems + tuple(
         Problem(WARNING, path, Mark(1, 1), f"{folder}/{name} is a file of this host's own: the cluster's is "

@@ -28,7 +28,8 @@ class Overlay:
     """Everything raises ConfigProblem, with the line of the overlay `name`."""
 
     def __init__(self, text: str, name: str) -> None:
-        self._name, self._cluster = name, ""
+        self._name = name
+        self._cluster = ""
         self._names: Dict[str, str] = {}
         self._networks: Dict[Network, Network] = {}
         self._unused: Dict[object, Node] = {}
@@ -55,7 +56,8 @@ class Overlay:
         return Result(text, others, sorted(self._kept.intersection(used)))
 
     def _add_name(self, old: Node, new: Node) -> None:
-        self._names[old.value], self._unused[old.value] = self._word(new), old
+        self._names[old.value] = self._word(new)
+        self._unused[old.value] = old
 
     def _add_network(self, old: Node, new: Node) -> None:
         try:
@@ -64,7 +66,8 @@ class Overlay:
             raise self._wrong(old, str(error), "write 10.0.0.0/24 for a network, 10.0.0.9 for an address") from error
         if (before.version, before.prefixlen) != (after.version, after.prefixlen):
             raise self._wrong(old, f"{before} and {after} differ in size", "give both the same prefix length")
-        self._networks[before], self._unused[before] = after, old
+        self._networks[before] = after
+        self._unused[before] = old
 
     def _replaced(self, text: str) -> str:
         names = (rf"(?<![\w-]){re.escape(name)}(?![\w-])" for name in sorted(self._names, key=len, reverse=True))

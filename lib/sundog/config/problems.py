@@ -3,7 +3,9 @@ from typing import Any, Dict, NamedTuple, Optional, Tuple
 
 from sundog.errors import ConfigProblem
 
-ERROR, WARNING, RISK = "error", "warning", "risk"
+ERROR = "error"
+WARNING = "warning"
+RISK = "risk"
 
 
 class Mark(NamedTuple):

@@ -29,7 +29,8 @@ class Timeout(Duration):
     """timing.timeout: L of the timing argument (docs/developer/timing.md)."""
     kind = "a timeout"
     example = "500ms, 1s or 2s; from 500ms to 60s"
-    least_s, most_s = 0.5, 60
+    least_s = 0.5
+    most_s = 60
 
 
 class OnStopFailed(Word):
@@ -127,7 +128,8 @@ def defaults_of(params: Any) -> Dict[str, Any]:
 
 def shape_of(hint: Any, where: str) -> Shape:
     """The shape that an annotation stands for. Raises TypeError for one that no configuration can hold."""
-    origin, args = typing.get_origin(hint), typing.get_args(hint)
+    origin = typing.get_origin(hint)
+    args = typing.get_args(hint)
     if origin is Annotated:
         return shape_of(args[0], where)
     if origin is Union and len(args) == 2 and args[1] is type(None):

@@ -15,7 +15,9 @@ from sundog.errors import SundogError
 TOP = "the file"
 OFF = "off"
 QUOTE_COMMAS = "a comma ends a value between braces: put a value with commas in quotes"
-BOOL, NULL, TEXT = "tag:yaml.org,2002:bool", "tag:yaml.org,2002:null", "tag:yaml.org,2002:str"
+BOOL = "tag:yaml.org,2002:bool"
+NULL = "tag:yaml.org,2002:null"
+TEXT = "tag:yaml.org,2002:str"
 
 
 class Found(NamedTuple):

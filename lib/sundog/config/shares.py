@@ -63,7 +63,8 @@ def nested(shares: List[SharedPath]) -> Iterator[Tuple[SharedPath, SharedPath]]:
 def shared_paths(groups: Record) -> Iterable[SharedPath]:
     for group, spec in groups.records():
         for resource, params in spec.record("resources").records():
-            protocol, path = PROTOCOLS.get(params.value("type", "")), params.value("path", None)
+            protocol = PROTOCOLS.get(params.value("type", ""))
+            path = params.value("path", None)
             if protocol and isinstance(path, TablePath):
                 yield SharedPath(group, resource, protocol, path, params["path"].mark)
 

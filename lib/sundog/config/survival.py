@@ -91,7 +91,8 @@ def fragile(cluster: Cluster) -> List[str]:
 
 
 def _of_majorities(cluster: Cluster, found: Tuple[Voter, ...]) -> Said:
-    count, who = len(found), list(map(str, found))
+    count = len(found)
+    who = list(map(str, found))
     majority = count // 2 + 1
     without = [node.name for node in cluster.nodes.values() if not node.votes]
     protects = [f"the loss of {_any(count - majority)} of them"] if count > majority else []
@@ -99,7 +100,8 @@ def _of_majorities(cluster: Cluster, found: Tuple[Voter, ...]) -> Said:
         protects.append(f"the loss of {listed(without)}, which {'has' if len(without) == 1 else 'have'} no vote")
     votes = f"{listed(who)}; {majority} of {count} are a majority"
     if count == 1:
-        votes, leaves = f"{who[0]}; it is the majority by itself", f"the loss of {who[0]}, the only vote"
+        votes = f"{who[0]}; it is the majority by itself"
+        leaves = f"the loss of {who[0]}, the only vote"
     elif count == majority:
         leaves = f"the loss of {listed(who, 'or')}"
     else:
@@ -125,7 +127,8 @@ def _of_an_ensemble(servers: int) -> Said:
     majority = servers // 2 + 1
     protects: List[str] = ["the loss of all nodes but one"]
     if servers == 1:
-        votes, lost = "one server", "the server, or of every node's path to it"
+        votes = "one server"
+        lost = "the server, or of every node's path to it"
     else:
         votes = f"{servers} servers of which {majority} are a majority"
         lost = f"{servers - majority + 1} of the servers, or of every node's path to them"

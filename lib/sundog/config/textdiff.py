@@ -9,7 +9,8 @@ from difflib import Match, SequenceMatcher
 from typing import Iterator, List, Optional, Sequence, Tuple
 
 #: The product of the line counts that difflib is given: of two whole texts, and of one piece.
-_SMALL_TEXTS, _SMALL_PIECES = 1_000_000, 250_000
+_SMALL_TEXTS = 1_000_000
+_SMALL_PIECES = 250_000
 
 Pair = Tuple[int, int]
 
@@ -19,10 +20,12 @@ class LineMatcher(SequenceMatcher):     # type: ignore[type-arg]
 
     def __init__(self, old: Sequence[str], new: Sequence[str]) -> None:
         super().__init__(None, old, new)
-        self._old, self._new = old, new
+        self._old = old
+        self._new = new
 
     def get_matching_blocks(self) -> List[Match]:
-        old, new = self._old, self._new
+        old = self._old
+        new = self._new
         if len(old) * len(new) <= _SMALL_TEXTS:
             return super().get_matching_blocks()
         blocks: List[Match] = []
@@ -37,7 +40,8 @@ class LineMatcher(SequenceMatcher):     # type: ignore[type-arg]
 
 def unified(old: str, new: str, old_name: str, new_name: str, context: int = 3) -> Iterator[str]:
     """Yield the lines that `diff -u` prints."""
-    before, after = old.splitlines(), new.splitlines()
+    before = old.splitlines()
+    after = new.splitlines()
     if before == after:
         return
     yield from (f"--- {old_name}", f"+++ {new_name}")
@@ -59,7 +63,8 @@ def _equal_lines(old: Sequence[str], new: Sequence[str]) -> Iterator[Pair]:
         yield from ((left + one, right + other) for one, other in _in_piece(old[left:end[0]], new[right:end[1]]))
         if end[0] < len(old):
             yield end
-        left, right = end[0] + 1, end[1] + 1
+        left = end[0] + 1
+        right = end[1] + 1
 
 
 def _in_piece(old: Sequence[str], new: Sequence[str]) -> Iterator[Pair]:
@@ -68,7 +73,8 @@ def _in_piece(old: Sequence[str], new: Sequence[str]) -> Iterator[Pair]:
     head = next((count for count in range(shorter) if old[count] != new[count]), shorter)
     tail = next((count for count in range(shorter - head) if old[-1 - count] != new[-1 - count]), shorter - head)
     yield from ((index, index) for index in range(head))
-    inner_old, inner_new = old[head:len(old) - tail], new[head:len(new) - tail]
+    inner_old = old[head:len(old) - tail]
+    inner_new = new[head:len(new) - tail]
     if 0 < len(inner_old) * len(inner_new) <= _SMALL_PIECES:
         for block in SequenceMatcher(None, inner_old, inner_new).get_matching_blocks():
             yield from ((head + block.a + index, head + block.b + index) for index in range(block.size))
@@ -77,7 +83,8 @@ def _in_piece(old: Sequence[str], new: Sequence[str]) -> Iterator[Pair]:
 
 def _anchors(old: Sequence[str], new: Sequence[str]) -> List[Pair]:
     """Return the longest run of unique lines that have the same order in both texts (patience sorting)."""
-    in_old, in_new = Counter(old), Counter(new)
+    in_old = Counter(old)
+    in_new = Counter(new)
     places = {line: index for index, line in enumerate(new) if in_old[line] == 1 == in_new[line]}
     pairs = [(index, places[line]) for index, line in enumerate(old) if line in places]
     ends: List[int] = []                # for each length of a run, the smallest index in `new` at which one ends
@@ -86,8 +93,10 @@ def _anchors(old: Sequence[str], new: Sequence[str]) -> List[Pair]:
     for number, (_, place) in enumerate(pairs):
         length = bisect_left(ends, place)
         previous.append(lasts[length - 1] if length else None)
-        ends[length:length + 1], lasts[length:length + 1] = [place], [number]
-    run, at = [], lasts[-1] if lasts else None
+        ends[length:length + 1] = [place]
+        lasts[length:length + 1] = [number]
+    run = []
+    at = lasts[-1] if lasts else None
     while at is not None:
         run.append(pairs[at])
         at = previous[at]

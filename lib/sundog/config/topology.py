@@ -50,7 +50,8 @@ class Topology:
         self.check_meetings(report)
 
     def check_networks(self, report: Report) -> None:
-        links, networks = self.top.record("links"), self.top.record("networks")
+        links = self.top.record("links")
+        networks = self.top.record("networks")
         for name, mark in networks.names.items():
             if name in links.names:
                 report.say(mark, f"networks.{name} has the name of a link", "leave it out: a link is a network already")

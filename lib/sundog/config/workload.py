@@ -152,7 +152,8 @@ def check_exclusive(top: Record, report: Report) -> None:
     for place in words(top):
         if not place.word.exclusive:
             continue
-        here, key = f"{place.group}.{place.resource}", (place.word.exclusive, place.word.identity)
+        here = f"{place.group}.{place.resource}"
+        key = (place.word.exclusive, place.word.identity)
         if key in owners:
             who, where = owners[key]
             report.say(place.mark, f"{key[0]} {quoted(place.word)} of {here} is {who}'s already, line {where.line}",
@@ -179,7 +180,8 @@ def check_beneath(top: Record, texts: Dict[str, str], report: Report) -> None:
     held = {(one.word.exclusive, one.word.identity): one for one in words(top) if one.word.exclusive}
     said = set()
     for place, use in ((one, use) for one in words(top) for use in uses(one.word, texts)):
-        here, itself = place[:2], (place.word.exclusive, place.word.identity)
+        here = place[:2]
+        itself = (place.word.exclusive, place.word.identity)
         base = next((held[key] for key in use.beneath if key in held and key != itself and held[key][:2] != here), None)
         if base is None or (here, base[:2]) in said:
             continue
@@ -210,7 +212,8 @@ def check_floating(top: Record, topology: Topology, texts: Dict[str, str], repor
     for place in words(top):
         if not isinstance(place.word, Cidr):
             continue
-        net, carried = topology.network_of(place.word.address), place[:2] not in uncarried
+        net = topology.network_of(place.word.address)
+        carried = place[:2] not in uncarried
         if net is None:
             if topology.whole and carried:
                 report.say(place.mark, f"address {place.word} of {place.group}.{place.resource} is outside every "
@@ -248,7 +251,8 @@ def check_zone_addresses(group: str, resources: Record, texts: Dict[str, str], r
         if not any(isinstance(one.word, Cidr) for one in places):
             continue
         meant = next((one for one in places if isinstance(one.word, ZoneName)), None)
-        zone, needs = str(meant.word) if meant is not None else "", below(name, resources)
+        zone = str(meant.word) if meant is not None else ""
+        needs = below(name, resources)
         if meant is not None and zone not in zones:
             report.say(meant.mark, f"{group}.{name} is for zone {quoted(zone)}, which group {group} has not",
                        f"it has {', '.join(zones)}" if zones else "add a resource of type zone")

@@ -38,7 +38,9 @@ def to_schema(shape: Any) -> Dict[str, Any]:
     return {"type": _SCALARS[shape]}
 
 
-_TEXTS, _TEXT_OR_NULL, _SECONDS_OR_NULL = MapOf(str), OrNull(str), OrNull(float)
+_TEXTS = MapOf(str)
+_TEXT_OR_NULL = OrNull(str)
+_SECONDS_OR_NULL = OrNull(float)
 _ANY_OBJECT: Dict[str, Any] = {}
 _CHECK_RESULT = {"state": str, "said": str, "warning": str, "for_s": float, "age_s": _SECONDS_OR_NULL}
 _GROUP_STATE = {

@@ -56,8 +56,11 @@ async def operate(request: Request) -> Response:
 
 async def ask(request: Request, cluster: str, asked: Mapping[str, Any]) -> Answer:
     """The cluster's answer to the request's user, which may be a refusal. Raises Refusal."""
-    console, user, token = console_of(request), request.state.session.user, request.state.token
-    feed, name = console.feed(cluster), _checked(asked)
+    console = console_of(request)
+    user = request.state.session.user
+    token = request.state.token
+    feed = console.feed(cluster)
+    name = _checked(asked)
     person = request.state.session.person
     way = f"token {token.name}" if token else "console"
     origin = f"{address_of(request)} ({way}, {person})" if person else f"{address_of(request)} ({way})"
@@ -65,12 +68,15 @@ async def ask(request: Request, cluster: str, asked: Mapping[str, Any]) -> Answe
         wrong = await run_in_threadpool(tolerated_error, {**(asked.get("files") or {}), FILE: asked["source"]})
         if wrong:
             raise Refusal(409, f"{wrong['file']}:{wrong['line']}: {wrong['text']}", wrong["remedy"])
-    acts, outcome, is_refused = OPERATIONS[name].right != READ, "no answer", False
+    acts = OPERATIONS[name].right != READ
+    outcome = "no answer"
+    is_refused = False
     try:
         too_large = earlier_refusal(texts(asked["source"], asked.get("files") or {})) if name == "apply" else None
         # Only a coordinator that checks sizes itself reports the format.
         if too_large and "format" not in (await feed.ask({"op": "quorum"}, READ_WITHIN_S)).get("quorum", ()):
-            outcome, is_refused = f"refused: {too_large.what}", True
+            outcome = f"refused: {too_large.what}"
+            is_refused = True
             raise Refusal(409, too_large.what, too_large.remedy)
         answer = await feed.ask({**asked, "as_user": user, "origin": origin}, ACT_WITHIN_S if acts else READ_WITHIN_S)
         is_refused = not answer["ok"]
@@ -89,7 +95,8 @@ async def ask(request: Request, cluster: str, asked: Mapping[str, Any]) -> Answe
 
 def _checked(asked: Mapping[str, Any]) -> str:
     """The operation's name. A misspelt word is refused: left out, `group` would mean the whole cluster."""
-    name, known = str(asked["op"]), offered()
+    name = str(asked["op"])
+    known = offered()
     if name not in known:
         raise Refusal(404, f"there is no operation {name[:80]}", f"one of {', '.join(sorted(known))}")
     takes = f"{name} takes {', '.join(known[name].words) or 'no words'}"
@@ -104,7 +111,8 @@ def _checked(asked: Mapping[str, Any]) -> str:
 
 
 async def events(request: Request) -> Response:
-    console, session = console_of(request), request.state.session
+    console = console_of(request)
+    session = request.state.session
     if len(console.streams.get(session.user, ())) >= MOST_STREAMS_OF_A_USER:
         raise Refusal(429, f"{session.user} has {MOST_STREAMS_OF_A_USER} pages open", "close some")
     return StreamingResponse(_events(console, session), media_type="text/event-stream",
@@ -144,8 +152,10 @@ async def _events(console: Console, session: Session) -> AsyncIterator[bytes]:
 
 async def relay(request: Request) -> Response:
     """For another console: one request to the coordinator of this host, and the lines of its answer."""
-    console, asked = console_of(request), await body(request)
-    endpoint, name = console.feed(request.path_params["cluster"]).endpoints[0], str(asked.get("op"))
+    console = console_of(request)
+    asked = await body(request)
+    endpoint = console.feed(request.path_params["cluster"]).endpoints[0]
+    name = str(asked.get("op"))
     if not isinstance(endpoint, Local):
         raise Refusal(404, "this console's host is not in that cluster", "name the consoles of the cluster's own hosts")
     if name not in (*offered(), "watch") or "as_user" not in asked and OPERATIONS[name].right != READ:

@@ -4,12 +4,16 @@ from typing import Any, Dict, List
 Panel = Dict[str, Any]
 
 _SOURCE = {"type": "prometheus", "uid": "${source}"}
-_GRID_WIDTH, _COUNTS_IN_A_ROW, _COUNT_HEIGHT, _PLOT_HEIGHT = 24, 6, 4, 8
+_GRID_WIDTH = 24
+_COUNTS_IN_A_ROW = 6
+_COUNT_HEIGHT = 4
+_PLOT_HEIGHT = 8
 
 
 def _of(metric: str, by: str = "", only: str = "") -> str:
     """Several consoles may show one cluster: `max` counts it once."""
-    labels, filters = ", ".join(["cluster", *by.split()]), ", ".join(['cluster=~"$cluster"', *only.split()])
+    labels = ", ".join(["cluster", *by.split()])
+    filters = ", ".join(['cluster=~"$cluster"', *only.split()])
     return f"max by ({labels}) (sundog_{metric}{{{filters}}})"
 
 
@@ -18,7 +22,8 @@ def _count_in_state(metric: str, by: str, state: str) -> str:
     return f"sum({_of(metric, by, only)})"
 
 
-_MONITOR, _DAY = "group monitor node", 'window="1d"'
+_MONITOR = "group monitor node"
+_DAY = 'window="1d"'
 #: Title -> a count that is 0 while all is well.
 _COUNTS = {
     "Clusters critical": _count_in_state("cluster_health", "", "critical"),
@@ -66,7 +71,8 @@ def _count_panels() -> List[Panel]:
     alarming = {"mode": "absolute", "steps": [{"color": "green", "value": None}, {"color": "red", "value": 1}]}
     # Grafana gives "No data" the colour of the first step: all would be green while the console is down.
     unknown = {"type": "special", "options": {"match": "null+nan", "result": {"text": "No data", "color": "#808080"}}}
-    width, panels = _GRID_WIDTH // _COUNTS_IN_A_ROW, []
+    width = _GRID_WIDTH // _COUNTS_IN_A_ROW
+    panels = []
     for index, (title, query) in enumerate(_COUNTS.items()):
         row, column = divmod(index, _COUNTS_IN_A_ROW)
         panels.append({
@@ -89,7 +95,8 @@ def _problem_table(top: int) -> Panel:
 
 
 def _plot_panels(top: int) -> List[Panel]:
-    width, panels = _GRID_WIDTH // 2, []
+    width = _GRID_WIDTH // 2
+    panels = []
     for index, (title, (query, legend, unit)) in enumerate(_PLOTS.items()):
         row, column = divmod(index, 2)
         legend_format = " ".join("{{" + label + "}}" for label in ("cluster", *legend.split()))

@@ -96,7 +96,8 @@ class Endpoint:
 
 
 class Local(Endpoint):
-    name, remedy = "the coordinator", "see 'svcs -x sundog/coordinator' on its host"
+    name = "the coordinator"
+    remedy = "see 'svcs -x sundog/coordinator' on its host"
 
     def __init__(self, path: str) -> None:
         self.path = path
@@ -109,7 +110,11 @@ class Remote(Endpoint):
     remedy = "see 'svcs -x sundog/console' on that host, and console.yaml on both"
 
     def __init__(self, url: str, cluster: str, token: str, trust: ssl.SSLContext) -> None:
-        self.name, self._url, self._cluster, self._token, self._trust = str(url), urlsplit(url), cluster, token, trust
+        self.name = str(url)
+        self._url = urlsplit(url)
+        self._cluster = cluster
+        self._token = token
+        self._trust = trust
 
     async def connect(self) -> Streams:
         return await asyncio.open_connection(self._url.hostname, self._url.port or PORT, ssl=self._trust,

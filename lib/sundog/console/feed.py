@@ -26,7 +26,9 @@ class Feed:
     """`changed` is called when `told` may give something else."""
 
     def __init__(self, name: str, endpoints: List[Endpoint], changed: Callable[[], None]) -> None:
-        self.name, self.endpoints, self._changed = name, endpoints, changed
+        self.name = name
+        self.endpoints = endpoints
+        self._changed = changed
         self.status: Optional[Answer] = None            # the last one, also when the cluster is unreachable
         self.error: Optional[str] = "the console has just started, and has no answer yet"
         self.serial = 0                                 # grows with each change
@@ -103,7 +105,9 @@ class Feed:
             self._changed()
 
     def _publish(self, status: Optional[Answer], error: Optional[str]) -> None:
-        self.status, self.error, self._whole = status, error, None
+        self.status = status
+        self.error = error
+        self._whole = None
         self.serial += 1
         self._changed()
 
@@ -139,7 +143,8 @@ class Feed:
 
         # Earlier hosts get a head start, so that the same one is taken while all are well.
         tasks = [asyncio.ensure_future(probe(one, min(0.1 * index, 1))) for index, one in enumerate(self.endpoints)]
-        found, errors = None, []
+        found = None
+        errors = []
         try:
             for task in asyncio.as_completed(tasks):
                 try:
@@ -173,7 +178,8 @@ class Feed:
             elif await self._has_better(endpoint):
                 return
             if time.monotonic() > refreshed_at + REFRESH_EACH_S:
-                serial, refreshed_at = self.serial, time.monotonic()
+                serial = self.serial
+                refreshed_at = time.monotonic()
                 status = status_of(await endpoint.ask({"op": "status"}, PROBE_WITHIN_S))
                 if serial == self.serial:
                     self._refresh(status)
@@ -181,7 +187,8 @@ class Feed:
     def _refresh(self, status: Answer) -> None:
         """Take a status that the watch has not sent. Browsers get it only if more than its ages differ."""
         if _verdict(status) == _verdict(self.status or {}):
-            self.status, self._whole = status, None
+            self.status = status
+            self._whole = None
         else:
             self._publish(status, None)
 

@@ -20,7 +20,8 @@ HEADERS = {
 _PUBLIC = (("POST", "/api/v1/session"), ("GET", "/api/v1/openapi.json"))
 _RELAY = "/api/v1/relay/"
 #: Routes whose requests carry configurations, by the beginning and by the end of their path.
-_LARGE_BELOW, _LARGE_OPERATIONS = (_RELAY, "/api/v1/builder/"), ("/apply", "/diff", "/check")
+_LARGE_BELOW = (_RELAY, "/api/v1/builder/")
+_LARGE_OPERATIONS = ("/apply", "/diff", "/check")
 
 
 class Guard:
@@ -47,7 +48,9 @@ class Guard:
 def _admit(request: Request) -> None:
     """Sets request.state.session, .token and the name of the .cookie. Raises Refusal."""
     # The router's own path: request.url is made with the Host header, which the client chooses.
-    console, path, reads = console_of(request), request.scope["path"], request.method in ("GET", "HEAD")
+    console = console_of(request)
+    path = request.scope["path"]
+    reads = request.method in ("GET", "HEAD")
     guarded = path.startswith(("/api/", "/metrics")) and (request.method, path) not in _PUBLIC
     cookie = request.state.cookie = cookie_name(request.headers.get("host", ""))
     token = request.state.token = _token(request) if guarded else None

@@ -35,14 +35,16 @@ async def show(request: Request) -> Response:
 
 
 async def log_in(request: Request) -> Response:
-    console, address = console_of(request), address_of(request)
+    console = console_of(request)
+    address = address_of(request)
     if PASSWORD not in console.settings.logins:
         raise console.login_needed("this console takes no passwords", "see 'logins' in console.yaml")
     # A form of another site cannot send this type.
     if request.headers.get("content-type", "").partition(";")[0].strip().lower() != "application/json":
         raise Refusal(415, "a login is sent with Content-Type: application/json")
     words = await body(request)
-    user, password = words.get("user"), words.get("password")
+    user = words.get("user")
+    password = words.get("password")
     if not isinstance(user, str) or not isinstance(password, str):
         raise Refusal(400, "a login has a user and a password")
     user = user.strip() if is_user_name(user.strip()) else "(no name)"
@@ -64,7 +66,8 @@ async def log_in(request: Request) -> Response:
 
 
 async def log_out(request: Request) -> Response:
-    console, response = console_of(request), answered({"ok": True})
+    console = console_of(request)
+    response = answered({"ok": True})
     console.sessions.end(request.state.session)
     console.wake()
     console.tell("LOGOUT", "notice", "logged out", request.state.session.user, address_of(request))
@@ -73,7 +76,9 @@ async def log_out(request: Request) -> Response:
 
 
 async def to_provider(request: Request) -> Response:
-    client, provider, seed = _client(request), console_of(request).settings.provider, secrets.token_urlsafe(32)
+    client = _client(request)
+    provider = console_of(request).settings.provider
+    seed = secrets.token_urlsafe(32)
     assert provider is not None
     if request.headers.get("host") != urlsplit(provider.console_url).netloc and "here" not in request.query_params:
         # The cookie must be set under the name to which the provider sends the browser back.
@@ -88,8 +93,11 @@ async def to_provider(request: Request) -> Response:
 
 
 async def from_provider(request: Request) -> Response:
-    console, client, address = console_of(request), _client(request), address_of(request)
-    seed, query = request.cookies.get(_SEED, ""), request.query_params
+    console = console_of(request)
+    client = _client(request)
+    address = address_of(request)
+    seed = request.cookies.get(_SEED, "")
+    query = request.query_params
     _attempt(request, f"(oidc {address})")
     try:
         if not seed or not same(query.get("state", ""), oidc.state_of(seed)):

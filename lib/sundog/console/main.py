@@ -24,8 +24,11 @@ from sundog.solaris.log import log
 from sundog.solaris.output import printing
 from sundog.version import VERSION
 
-OK, FAILED, MISCONFIGURED = 0, 1, 96
-RUN, LOGS = "/var/run/sundog", "/var/log/sundog-console"
+OK = 0
+FAILED = 1
+MISCONFIGURED = 96
+RUN = "/var/run/sundog"
+LOGS = "/var/log/sundog-console"
 ALERT_RULES = Path(__file__).with_name("alert-rules.yml")
 
 
@@ -130,7 +133,8 @@ def give_up_root(user: pwd.struct_passwd) -> None:
 
 
 def serve(path: str, background: bool) -> int:
-    user, given = account(), settings.load(path)
+    user = account()
+    given = settings.load(path)
     listener = listen(given.address, given.port)
     os.umask(0o022)
     make_run_folder(RUN)

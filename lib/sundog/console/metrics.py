@@ -69,7 +69,8 @@ def routes() -> List[Route]:
 
 
 async def metrics(request: Request) -> Response:
-    console, session = console_of(request), request.state.session
+    console = console_of(request)
+    session = request.state.session
     names = list(console.feeds) if session is None else [
         name for name, rights in (await console.rights(session.user)).items() if rights and rights.read]
     if not names:
@@ -140,7 +141,8 @@ def _health(status: Answer) -> Samples:
     for severity in SEVERITIES:
         yield "cluster_problems", sum(one["severity"] == severity for one in status["problems"]), severity
     for one in status["problems"]:
-        subject, planned = one["subject"], "true" if one["planned"] else "false"
+        subject = one["subject"]
+        planned = "true" if one["planned"] else "false"
         labels = one["code"], one["severity"], subject["kind"], subject["name"], one["node"], planned
         yield "problem", 1, *labels
         yield "problem_age_seconds", one["since_s"], *labels
@@ -150,7 +152,8 @@ def _status(status: Answer) -> Samples:
     yield "cluster_has_leader", bool(status["leader"])
     yield "cluster_config_version", status["config_version"]
     yield "cluster_maintenance", len(status.get("maintenance", ()))
-    online, unhealthy = _online_groups(status), _unhealthy_groups(status)
+    online = _online_groups(status)
+    unhealthy = _unhealthy_groups(status)
     owners = Counter(status["groups"][name]["owner"] for name in online)
     for name, node in status["nodes"].items():
         yield "node_up", node["state"] == "up", name

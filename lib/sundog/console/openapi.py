@@ -10,7 +10,8 @@ from sundog.control.rights import AUTHORISATIONS
 from sundog.version import VERSION
 
 Plain = Dict[str, Any]
-_TEXT, _FLAG = {"type": "string"}, {"type": "boolean"}
+_TEXT = {"type": "string"}
+_FLAG = {"type": "boolean"}
 _KINDS: Dict[str, Plain] = {
     "text": _TEXT, "number": {"type": "integer"}, "real": {"type": "number"}, "flag": _FLAG,
     "list": {"type": "array", "items": _TEXT}, "texts": {"type": "object", "additionalProperties": _TEXT}}

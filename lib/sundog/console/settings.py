@@ -22,8 +22,11 @@ from sundog.link.key import password_of
 from sundog.solaris.rbac import is_user_name
 
 FILE = "/etc/sundog/console.yaml"
-METRICS, USER, CONSOLE = "metrics", "user", "console"
-PASSWORD, OIDC = "password", "oidc"
+METRICS = "metrics"
+USER = "user"
+CONSOLE = "console"
+PASSWORD = "password"
+OIDC = "oidc"
 
 
 class Https(Field):
@@ -62,7 +65,8 @@ class Scope(Field):
 
 class Lifetime(Duration):
     example = "30m or 12h, from 1m to 30d"
-    least_s, most_s = 60.0, 30 * 86400.0
+    least_s = 60.0
+    most_s = 30 * 86400.0
 
 
 class Access(Word):
@@ -73,7 +77,8 @@ class Login(Word):
     allowed = (PASSWORD, OIDC)
 
 
-_PATH, _NEEDED_PATH = Key(Scalar(AbsPath)), Key(Scalar(AbsPath), required=True)
+_PATH = Key(Scalar(AbsPath))
+_NEEDED_PATH = Key(Scalar(AbsPath), required=True)
 _ACCOUNTS = Key(Named(Scalar(Account), least=1, names=Field))
 SHAPE = Section({
     "listen": Key(Scalar(Server)),
@@ -145,7 +150,8 @@ def load(path: str = FILE, cluster_file: str = CLUSTER, control: str = CONTROL) 
 
 def _check_certificates(top: Record, path: str) -> Tuple[Problem, ...]:
     """Check the dates of every certificate that the settings name."""
-    report, now = Report(path, dict), time.time()
+    report = Report(path, dict)
+    now = time.time()
 
     def check(section: Record, key: str, checker: Callable[[str], List[validity.Finding]]) -> None:
         try:
@@ -194,7 +200,8 @@ def _settings(top: Record, report: Report, clusters: Dict[str, List[Endpoint]]) 
             return report.say(section.names.get(key, section.mark), error.what, error.remedy)
 
     for name, one in top.record("clusters").records():
-        secret, trust = read(one, "token_file", _token), read(one, "ca_file", tls.trusting)
+        secret = read(one, "token_file", _token)
+        trust = read(one, "ca_file", tls.trusting)
         clusters.setdefault(name, []).extend(Remote(url.value, name, secret, trust) for url in one.value("consoles"))
     if not clusters:
         report.say(top.mark, "this host is in no cluster, and the file names none",
@@ -207,7 +214,9 @@ def _settings(top: Record, report: Report, clusters: Dict[str, List[Endpoint]]) 
         if token.secret and any(token.secret == other.secret for other in tokens):
             report.say(one.mark, f"tokens.{name} has the secret of another token", "give each a file of its own")
         tokens.append(token)
-    oidc, own, sessions = top.record("oidc"), top.record("tls"), top.record("sessions")
+    oidc = top.record("oidc")
+    own = top.record("tls")
+    sessions = top.record("sessions")
     # TLS stands in for the ID token's signature, so the provider's name is always checked (OpenID Connect Core 16.17).
     provider = Provider(
         oidc.value("issuer"), oidc.value("console_url").rstrip("/"), oidc.value("client_id"),

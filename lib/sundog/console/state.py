@@ -32,7 +32,8 @@ class Refusal(SundogError):
 
     def __init__(self, status: int, what: str, remedy: str = "", **more: Any) -> None:
         super().__init__(what, remedy, code=HTTP_CODES.get(status, ""))
-        self.status, self.more = status, more
+        self.status = status
+        self.more = more
 
     def response(self) -> Response:
         response = answered({**self.answer(), **self.more}, self.status)
@@ -47,7 +48,9 @@ class Console:
     """Make it inside the event loop."""
 
     def __init__(self, settings: Settings, passwords: Passwords, journal: Journal) -> None:
-        self.settings, self.passwords, self._journal = settings, passwords, journal
+        self.settings = settings
+        self.passwords = passwords
+        self._journal = journal
         self.feeds = {name: Feed(name, endpoints, self.wake) for name, endpoints in settings.clusters.items()}
         self.sessions = Sessions(settings.idle_s, settings.longest_s)
         self.attempts = Attempts()

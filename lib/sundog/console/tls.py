@@ -17,7 +17,8 @@ from sundog.solaris.net import ipadm
 from sundog.solaris.run import Run, run
 
 FOLDER = "/etc/sundog/console"
-CERTIFICATE, KEY = "certificate.pem", "key.pem"
+CERTIFICATE = "certificate.pem"
+KEY = "key.pem"
 #: Apple's systems refuse a server's certificate that is valid for longer.
 DAYS = 825
 _PARTIAL_CHAIN = 0x80000                # OpenSSL's number: Python 3.9 has no name for it
@@ -83,7 +84,8 @@ def listening_addresses(listen: str, run: Run = run) -> List[str]:
 
 def self_signed(folder: str, addresses: Sequence[str] = ()) -> ssl.SSLContext:
     """The certificate in `folder`, made if it is missing or about to expire. Raises SundogError, OSError."""
-    certificate, key = os.path.join(folder, CERTIFICATE), os.path.join(folder, KEY)
+    certificate = os.path.join(folder, CERTIFICATE)
+    key = os.path.join(folder, KEY)
     if not (os.path.exists(certificate) and os.path.exists(key)) or read_validities(certificate)[0].is_due(time.time()):
         os.makedirs(folder, 0o755, exist_ok=True)
         host = socket.gethostname()

@@ -41,7 +41,8 @@ try:
     _encode: Any = make_encoder(None, _not_json, encode_basestring_ascii, None, ": ", ", ", False, False, True)
 except ImportError:                         # PyPy, under which the simulation runs
     import json
-    _scan, _encode = json.JSONDecoder().raw_decode, json.JSONEncoder().iterencode
+    _scan = json.JSONDecoder().raw_decode
+    _encode = json.JSONEncoder().iterencode
 
 
 def line_of(request: dict[str, Any]) -> bytes:

@@ -9,8 +9,13 @@ from sundog.errors import SundogError
 from sundog.text import shorten
 
 #: The rights of an operator, and what only root may do, among it all that methods and the monitor say.
-READ, MANAGE, CONFIGURE, ROOT = "read", "manage", "configure", "root"
-METHOD, COMMAND, MONITOR = "method", "command", "monitor"
+READ = "read"
+MANAGE = "manage"
+CONFIGURE = "configure"
+ROOT = "root"
+METHOD = "method"
+COMMAND = "command"
+MONITOR = "monitor"
 NEEDED: Any = object()
 #: What the administrator of one group may ask of the leader.
 GROUP_REQUESTS = ("online", "offline", "move", "restart", "clear")
@@ -50,7 +55,9 @@ class Operation(NamedTuple):
 
 
 #: `by`: who asks, for the journal.
-TEXT, ABSENT, TEXTS = Word(), Word(default=""), Word("texts", {})
+TEXT = Word()
+ABSENT = Word(default="")
+TEXTS = Word("texts", {})
 _APPLYING = {"base_version": Word("number", None), "stop": Word("flag", False), "check": Word("flag", False),
              "by": ABSENT, "comment": ABSENT}
 OPERATIONS: Dict[str, Operation] = {

@@ -110,7 +110,8 @@ def check(user: str, rights: Rights, name: str, words: Mapping[str, Any]) -> Non
 def check_others(user: str, rights: Rights, words: Mapping[str, Any], groups: Mapping[str, Any]) -> None:
     """Raises Denied if the request would also stop or move groups that are not the user's."""
     request = words["request"]
-    stops, moves = request in ("offline", "restart"), request == "move" or request == "online" and words["node"]
+    stops = request in ("offline", "restart")
+    moves = request == "move" or request == "online" and words["node"]
     touched = [words["group"]] if (stops or moves) and words["group"] in groups else []
     for name in touched:
         rules = groups[name].rules

@@ -21,7 +21,9 @@ from sundog.core.vote import arbiter, paxos, voters
 
 class Generation:
     def __init__(self, state: State, heartbeats: Heartbeats) -> None:
-        self._state, self._heartbeats, self._voting = state, heartbeats, state.voting
+        self._state = state
+        self._heartbeats = heartbeats
+        self._voting = state.voting
         self._shown: Set[Tuple[str, str]] = set()       # nodes and boots that have shown our generation
         self._answered_at: Dict[str, float] = {}        # node -> when it was last told that the generations differ
         self._since: Optional[float] = None             # when this run of the daemon began in this generation
@@ -34,7 +36,8 @@ class Generation:
 
     def admits(self, now: float, event: events.Heard, body: Body) -> bool:
         """Is the frame of the generation that this node takes part in? If not, all that it calls for is done here."""
-        ours, theirs = self._state.ledger.generation, generation_of(body)
+        ours = self._state.ledger.generation
+        theirs = generation_of(body)
         if theirs is None:
             # An answer to a write counts only for the ballot that it was asked under.
             return not self._voting.generation or isinstance(body, Blocks) \
@@ -93,7 +96,8 @@ class Generation:
 
     def enter(self, now: float, ledger: Ledger) -> None:
         """Go on from a chosen ledger of a later generation."""
-        state, forced = self._state, ledger.forced
+        state = self._state
+        forced = ledger.forced
         assert forced is not None
         self._leave(now, forced.generation)
         survives = forced.survivors.get(state.name) == state.boot.incarnation
@@ -121,7 +125,8 @@ class Generation:
     # ---- what `sundog quorum force` decides by
 
     def survivor(self, now: float) -> Survivor:
-        state, voting = self._state, self._voting
+        state = self._state
+        voting = self._voting
         timeout_s = state.timing.timeout_s
         read = [block for disk in voting.disks.by_name.values() for block in disk.signs.values()]
         block = paxos.newest(one for one in (*voting.blocks.values(), *read) if one.ledger is not None)
@@ -134,7 +139,8 @@ class Generation:
             max(0.0, (state.following.lease_until or now) - now), heard, self._answering(now))
 
     def _answering(self, now: float) -> Dict[str, str]:
-        state, voting = self._state, self._voting
+        state = self._state
+        voting = self._voting
         lives = {name: disk.life for name, disk in voting.disks.by_name.items()
                  if disk.read_at is not None and disk.read_at > now - state.timing.timeout_s}
         if not voting.roll.distrust:

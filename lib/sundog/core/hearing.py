@@ -28,10 +28,19 @@ from sundog.core.vote import arbiter
 
 class Hearing:
     def __init__(self, state: State, heartbeats: Heartbeats, leading: Leading, generation: Generation) -> None:
-        self._state, self.name, self.boot, self._out = state, state.name, state.boot, state.out
-        self._voting, self._following, self._peers = state.voting, state.following, state.peers
-        self._agent, self._asking, self._fork = state.agent, state.asking, state.fork
-        self._heartbeats, self._leading, self._generation = heartbeats, leading, generation
+        self._state = state
+        self.name = state.name
+        self.boot = state.boot
+        self._out = state.out
+        self._voting = state.voting
+        self._following = state.following
+        self._peers = state.peers
+        self._agent = state.agent
+        self._asking = state.asking
+        self._fork = state.fork
+        self._heartbeats = heartbeats
+        self._leading = leading
+        self._generation = generation
         self.counters: Dict[str, int] = {}              # what was dropped, by reason
         self._bodies = handlers(Body, "_", self)
 
@@ -67,7 +76,9 @@ class Hearing:
 
         Who leads may have come to the cluster while we were away.
         """
-        leadership, ledger, body = self._state.leadership, self._state.ledger, event.body
+        leadership = self._state.leadership
+        ledger = self._state.ledger
+        body = event.body
         if body is None or event.sender == self.name or not self._generation.admits(now, event, body) \
                 or self._is_of_a_fork(body):
             return

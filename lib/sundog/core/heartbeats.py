@@ -12,9 +12,17 @@ from sundog.core.state import State
 
 class Heartbeats:
     def __init__(self, state: State) -> None:
-        self._state, self.name, self.boot, self._out = state, state.name, state.boot, state.out
-        self._voting, self._following, self._peers = state.voting, state.following, state.peers
-        self._agent, self._asking, self._links, self._fork = state.agent, state.asking, state.links, state.fork
+        self._state = state
+        self.name = state.name
+        self.boot = state.boot
+        self._out = state.out
+        self._voting = state.voting
+        self._following = state.following
+        self._peers = state.peers
+        self._agent = state.agent
+        self._asking = state.asking
+        self._links = state.links
+        self._fork = state.fork
         self.next_at = float("-inf")
         self.unfit: Mapping[str, str] = formats.SHOWN
         self.rechecks: Mapping[str, Recheck] = {}
@@ -29,7 +37,8 @@ class Heartbeats:
             self._state.say("LEASE-LOST", "warning",
                             f"{self.name} has no lease any more: it has not heard a leader in time")
         self._held = held
-        leadership, ledger = self._state.leadership, self._state.ledger
+        leadership = self._state.leadership
+        ledger = self._state.ledger
         if leadership is not None and self._following.lags_for_long(now, leadership.elected_at) \
                 and any(node in self._voting.electorate()[0] for node in join.have(ledger, self._peers)):
             self._voting.step_aside(now)                # who has the configuration in force starts what it changes
@@ -84,6 +93,7 @@ class Heartbeats:
         """Groups of the ledger that this node cannot know: it has not got the configuration in force for long."""
         if not self._following.lags_for_long(now):
             return {}
-        known, entries = self._state.cluster.groups, self._state.ledger.groups
+        known = self._state.cluster.groups
+        entries = self._state.ledger.groups
         return {group: "it has not got the configuration that is in force" for group, entry in entries.items()
                 if group not in known or entry.changed or (entry.epoch and known[group].holds != entry.holds)}

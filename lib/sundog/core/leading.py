@@ -20,8 +20,13 @@ _EARLY = 64                             # two beats of 32 nodes
 
 class Leading:
     def __init__(self, state: State, heartbeats: Heartbeats) -> None:
-        self._state, self.name, self.boot, self._out = state, state.name, state.boot, state.out
-        self._voting, self._following, self._peers = state.voting, state.following, state.peers
+        self._state = state
+        self.name = state.name
+        self.boot = state.boot
+        self._out = state.out
+        self._voting = state.voting
+        self._following = state.following
+        self._peers = state.peers
         self._heartbeats = heartbeats
         self.early: Deque[Waiting] = deque(maxlen=_EARLY)       # heartbeats that came while we did not lead
         self.proposed = False                           # a ledger, in this step
@@ -30,7 +35,8 @@ class Leading:
         """Take in what was chosen, plan, propose; once in a step, so that every ledger is durable before the next."""
         voting = self._voting
         while True:
-            chosen, voting.chosen = voting.chosen, None
+            chosen = voting.chosen
+            voting.chosen = None
             if chosen is not None:
                 self._chosen(chosen)
             if voting.elected:

@@ -33,10 +33,18 @@ class Node:
 
     def __init__(self, cluster: Cluster, name: str, boot: events.Boot, stored: Stored) -> None:
         state = self._state = State(cluster, name, boot, stored)
-        self.name, self.boot, self.voting, self.links = name, boot, state.voting, state.links
-        self._out, self._peers, self._following = state.out, state.peers, state.following
-        self._agent, self._asking, self._fork = state.agent, state.asking, state.fork
-        self._heartbeats, self._tending = Heartbeats(state), Tending(state)
+        self.name = name
+        self.boot = boot
+        self.voting = state.voting
+        self.links = state.links
+        self._out = state.out
+        self._peers = state.peers
+        self._following = state.following
+        self._agent = state.agent
+        self._asking = state.asking
+        self._fork = state.fork
+        self._heartbeats = Heartbeats(state)
+        self._tending = Tending(state)
         self._leading = Leading(state, self._heartbeats)
         self._generation = Generation(state, self._heartbeats)
         self._hearing = Hearing(state, self._heartbeats, self._leading, self._generation)
@@ -145,7 +153,8 @@ class Node:
 
     def step(self, now: float, event: events.Event) -> List[Effect]:
         """Take an event at an instant of this node's clock; the effects are to be carried out in order."""
-        self._state.now, self._leading.proposed = now, False
+        self._state.now = now
+        self._leading.proposed = False
         if type(event) is events.Heard and event.body is None and now < self.wake_at(now):
             # The copy of a frame that came over another link: only that it came is new, and nothing else is due.
             self._hearing.on_heard(now, event)

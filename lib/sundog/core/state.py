@@ -24,9 +24,11 @@ class State:
     """
 
     def __init__(self, cluster: Cluster, name: str, boot: events.Boot, stored: Stored) -> None:
-        self.name, self.boot = name, boot
+        self.name = name
+        self.boot = boot
         self.configured = self.cluster = cluster
-        self.digest, self.timing = cluster.digest, cluster.timing
+        self.digest = cluster.digest
+        self.timing = cluster.timing
         self.ledger: Ledger = stored.ledger
         self.leadership: Optional[Leadership] = None
         self.now = float("-inf")                        # of the last step
@@ -82,7 +84,9 @@ class State:
         """Another configuration or another timing is in force on this node."""
         timing = self.ledger.timing(configured)
         cluster = configured if timing == configured.timing else replace(configured, timing=timing)
-        self.configured, self.cluster, self.digest = configured, cluster, configured.digest
+        self.configured = configured
+        self.cluster = cluster
+        self.digest = configured.digest
         if timing != self.timing:
             self.timing = timing
             self.peers.retime(timing.timeout_s)

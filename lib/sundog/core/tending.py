@@ -10,8 +10,13 @@ from sundog.core.state import State
 
 class Tending:
     def __init__(self, state: State) -> None:
-        self._state, self.name, self.boot, self._out = state, state.name, state.boot, state.out
-        self._agent, self._following, self._voting = state.agent, state.following, state.voting
+        self._state = state
+        self.name = state.name
+        self.boot = state.boot
+        self._out = state.out
+        self._agent = state.agent
+        self._following = state.following
+        self._voting = state.voting
         self._applicants = permits.Applicants(state.name, state.boot.boot_id, state.timing.timeout_s)
         self._standing = Standing()
         self.detached = False
@@ -31,7 +36,8 @@ class Tending:
 
     def _is_detached(self) -> bool:
         """Rule 4: does every later leader know that what is active here needs no lease?"""
-        ledger, boot = self._state.ledger, self.boot
+        ledger = self._state.ledger
+        boot = self.boot
         one = ledger.detached.get(self.name)
         if one is None or (one.boot_id, one.incarnation) != (boot.boot_id, boot.incarnation):
             return False

@@ -36,7 +36,8 @@ class Allowances:
         if rights.root:
             return
         changes = CHANGES if rights.manage else CHANGES_OF_GROUPS
-        rate, now = NOTES if operation == "note" else changes, self._clock()
+        rate = NOTES if operation == "note" else changes
+        now = self._clock()
         self._full_at = {key: at for key, at in self._full_at.items() if at > now}
         owed_s = self._full_at.get((user, rate), now) - now
         wait_s = math.ceil(round(owed_s - (rate.burst - 1) * rate.every_s, 3))

@@ -33,7 +33,8 @@ class Backlog:
         return self._waiting.popleft() if self._waiting else self._gap()
 
     def _gap(self) -> Entry:
-        lost, self._lost = self._lost, 0
+        lost = self._lost
+        self._lost = 0
         now = datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")
         return {"time": now, "code": "LOG-LOST", "severity": "warning", "group": "", "node": "",
                 "text": f"{lost} entries are left out here, as nobody read them in time: 'sundog log -n 1000' has them"}

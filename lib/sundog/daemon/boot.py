@@ -38,7 +38,8 @@ def set_copy_aside(var: str, file_system: str) -> str:
     What a boot environment holds (beadm(8)) is a clone, as old as that was made. `file_system`: what tells the one that
     holds `var` from its clones; empty: nothing does. Raises OSError, and SundogError when that has been different.
     """
-    ledger, place = os.path.join(var, "ledger"), os.path.join(var, "place")
+    ledger = os.path.join(var, "ledger")
+    place = os.path.join(var, "place")
     known = _text(place)
     aside = ""
     if known and not file_system:

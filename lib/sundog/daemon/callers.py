@@ -45,7 +45,8 @@ class Callers:
     """`zones` gives every group with the names of its zones."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, zones: Callable[[], Mapping[str, Sequence[str]]]) -> None:
-        self._loop, self._zones = loop, zones
+        self._loop = loop
+        self._zones = zones
         self.changing = asyncio.Lock()  # usermod replaces the whole list of a user
         self._known: Dict[Union[int, str], Tuple[float, "asyncio.Future[Union[Caller, SundogError]]"]] = {}
 
@@ -57,7 +58,8 @@ class Callers:
             return own._replace(rights=Rights(read=True)) if own.user == CONSOLE_USER else own
         if not trusted:
             raise Denied(f"{own.user} may not ask in another user's name")
-        user, origin = value_of("as_user", ABSENT, request), value_of("origin", ABSENT, request)
+        user = value_of("as_user", ABSENT, request)
+        origin = value_of("origin", ABSENT, request)
         if not rbac.is_user_name(user):
             raise BadRequest("as_user is no user's name")
         return (await self._look_up(user))._replace(by=f"{user} from {clean(origin, 200)}" if origin else user)

@@ -35,8 +35,12 @@ class Chronicle:
     def __init__(self, node: str, folder: str, say: Callable[[str], None], tell: Callable[..., None],
                  ledger: Callable[[], Ledger] = Ledger, clock: Optional[ClusterClock] = None,
                  cluster: str = "") -> None:
-        self._file, self._node, self._tell = Journal(os.path.join(folder, FILE), say, LARGEST, 0), node, tell
-        self._ledger, self.clock, self._cluster = ledger, clock or ClusterClock(), cluster
+        self._file = Journal(os.path.join(folder, FILE), say, LARGEST, 0)
+        self._node = node
+        self._tell = tell
+        self._ledger = ledger
+        self.clock = clock or ClusterClock()
+        self._cluster = cluster
         #: Is called with each entry that is written.
         self.written: Callable[[Entry], None] = lambda entry: None
         #: Gives the seconds since the failing check of a group's resource was last good.
@@ -49,7 +53,8 @@ class Chronicle:
         self._leaderless = False
         self._owes_leader_back = True                   # the history is to learn when this node has a leader
         self._reported_leaderless = False
-        self._version, self._generation = ledger().version, ledger().generation
+        self._version = ledger().version
+        self._generation = ledger().generation
         self._orders: Dict[str, float] = {}             # node -> `order` of its newest own entry
         self._away_at: Dict[str, Tuple[float, int]] = {}        # group -> since when, and its epoch before
         self._failed_checks: Dict[str, Dict[str, Mapping[str, Any]]] = {}       # group -> resource -> RESOURCE-ILL
@@ -145,7 +150,8 @@ class Chronicle:
         """`leaving`: the nodes whose coordinators end. `silent_s`: how long a lost node had been silent by now."""
         skipped = after.version != before.version + 1
         late = self.is_late(leads) or (self._was_away and skipped)
-        self._version, self._generation = after.version, after.generation
+        self._version = after.version
+        self._generation = after.generation
         if leads:
             self.clock.lead()
         marks = {name: 1 for name, holds in (("leads", leads), ("skipped", skipped), ("late", late)) if holds}
@@ -177,8 +183,11 @@ class Chronicle:
     def _time_away(self, group: str, before: Ledger, after: Ledger, leads: bool,
                    silent_s: Callable[[str], float]) -> None:
         """Every host measures it, as any may lead when the group is back."""
-        was, entry = before.groups.get(group, NEW), after.groups.get(group, NEW)
-        served, serves, now = _serving(was), _serving(entry), self.clock.reading().seconds
+        was = before.groups.get(group, NEW)
+        entry = after.groups.get(group, NEW)
+        served = _serving(was)
+        serves = _serving(entry)
+        now = self.clock.reading().seconds
         if served and not serves:
             lost = served in after.members and not after.members[served].joined
             gone_at = now - (silent_s(served) if lost else 0.0)
@@ -267,11 +276,14 @@ def lines(before: Ledger, after: Ledger, leaving: Collection[str] = ()) -> Itera
 
 def _node_down(name: str, ledger: Ledger, leaving: Collection[str]) -> Line:
     if name in leaving:
-        text, cause = f"{name} has left the cluster: its coordinator was ended", codes.SHUTDOWN
+        text = f"{name} has left the cluster: its coordinator was ended"
+        cause = codes.SHUTDOWN
     elif upkeep.drained(ledger.upkeep, name) is not None:
-        text, cause = f"{name} is down while it is drained", codes.DRAINED
+        text = f"{name} is down while it is drained"
+        cause = codes.DRAINED
     else:
-        text, cause = f"{name} is down, or cut off from the others", codes.NODE_SILENT
+        text = f"{name} is down, or cut off from the others"
+        cause = codes.NODE_SILENT
     return Line("NODE-DOWN", "warning", text, "", name, Cause(cause, name))
 
 
@@ -282,7 +294,8 @@ def _offline(name: str, entry: GroupEntry, cause: Cause) -> Line:
 
 def _is_suspended(entry: Entry, entries: upkeep.Entries) -> bool:
     """The cluster, the group, the resource, or the monitor that has found it."""
-    group, found = entry["group"], facts.finding(entry)
+    group = entry["group"]
+    found = facts.finding(entry)
     return upkeep.suspended(entries, group) is not None \
         or not upkeep.parts(entries, group).isdisjoint((found.resource, found.monitor))
 

@@ -43,7 +43,10 @@ class Control:
     """Serves the socket at `path`."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, path: str, desk: Desk, journal: Journal) -> None:
-        self.loop, self.path, self.desk, self.journal = loop, path, desk, journal
+        self.loop = loop
+        self.path = path
+        self.desk = desk
+        self.journal = journal
         self.callers = Callers(loop, self._zones)
         self.applied_again = ""                         # a configuration that is to be applied again: nodes leave yet
         self._server: Optional[asyncio.AbstractServer] = None
@@ -199,7 +202,8 @@ class Control:
 
     async def _line(self, call: Call) -> bytes:
         """Empty at the end. Raises SundogError."""
-        line, whole = bytearray(), False
+        line = bytearray()
+        whole = False
         while not whole:
             try:
                 line += await call.reader.readuntil()

@@ -25,7 +25,8 @@ def ends(ledger: Ledger) -> Iterator[End]:
 
 class Ends:
     def __init__(self, daemon: Coordinator, check_strays: Callable[[str], Awaitable[str]]) -> None:
-        self._daemon, self._check_strays = daemon, check_strays
+        self._daemon = daemon
+        self._check_strays = check_strays
         self._asked: Set[End] = set()
 
     def look(self) -> None:

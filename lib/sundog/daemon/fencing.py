@@ -50,8 +50,14 @@ class Fencer:
                  wanted: Callable[[str, str], bool], heard: Callable[[str], Mapping[str, float]],
                  happen: Callable[[Event], None], tell: Tell, begin: Callable[[Coroutine[Any, Any, None]], None],
                  open_device: Optional[Open] = None) -> None:
-        self.loop, self.name, self.cluster, self.wanted, self.heard = loop, name, cluster, wanted, heard
-        self.happen, self.tell, self.begin = happen, tell, begin
+        self.loop = loop
+        self.name = name
+        self.cluster = cluster
+        self.wanted = wanted
+        self.heard = heard
+        self.happen = happen
+        self.tell = tell
+        self.begin = begin
         self.open_device = open_device or (lambda level, node: device_of(level, node, name))
         self._seen: Dict[Tuple[str, FenceLevel], Seen] = {}
         self._doubted: Set[Tuple[str, FenceLevel]] = set()         # they said "off" of a node that was heard
@@ -180,7 +186,8 @@ class Fencer:
 
     async def _speaks_on(self, node: str) -> bool:
         """Is the node heard later than what was on its way when its device was read?"""
-        read_at, timeout_s = self.loop.time(), self.cluster().timing.timeout_s
+        read_at = self.loop.time()
+        timeout_s = self.cluster().timing.timeout_s
         if self._heard_at(node) < read_at - timeout_s:
             return False
         await asyncio.sleep(timeout_s)

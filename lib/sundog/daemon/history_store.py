@@ -38,7 +38,8 @@ def bucket_of(record: Entry) -> str:
 
 class HistoryStore:
     def __init__(self, folder: str, cluster: str) -> None:
-        self._folder, self._cluster = folder, cluster
+        self._folder = folder
+        self._cluster = cluster
         self._path = os.path.join(folder, read.HISTORY)
         self._lock = threading.Lock()
         self._records: Dict[Order, Stored] = {}
@@ -60,7 +61,8 @@ class HistoryStore:
                 kept = []
                 with contextlib.suppress(OSError):
                     os.replace(self._path, f"{self._path}.old")
-            self._lines, self._is_whole = len(kept), bool(kept) and not skipped
+            self._lines = len(kept)
+            self._is_whole = bool(kept) and not skipped
             found = self._take(kept)
             _, own = records.split(read.chronicle(self._folder, []))
             added = self._take(records.from_chronicle(own))
@@ -106,7 +108,8 @@ class HistoryStore:
     def _take(self, entries: Iterable[Entry]) -> List[Entry]:
         added: Dict[Order, Entry] = {}
         for entry in entries:
-            key, rank = records.key(entry), records.rank(entry)
+            key = records.key(entry)
+            rank = records.rank(entry)
             if not self._is_foreign(entry) and (key not in self._records or rank < self._records[key].rank):
                 digest = int.from_bytes(hashlib.sha256(repr((key, rank)).encode()).digest()[:8], "big")
                 self._drop(key)
@@ -134,7 +137,8 @@ class HistoryStore:
         try:
             if not self._is_whole or self._lines > records.MOST * 5 // 4 or not os.path.isfile(self._path):
                 write_whole(self._path, _joined(sorted(self._records.values())))
-                self._lines, self._is_whole = len(self._records), True
+                self._lines = len(self._records)
+                self._is_whole = True
             elif added:
                 self._lines += len(added)
                 with open(self._path, "ab") as file:

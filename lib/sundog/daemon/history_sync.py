@@ -25,10 +25,12 @@ Answer = Dict[str, Any]
 
 #: The versions of one failover follow each other quickly, and are fetched together.
 _GATHER_S = 0.3
-_FIRST_RETRY_S, _IDLE_S = 1.0, 60.0
+_FIRST_RETRY_S = 1.0
+_IDLE_S = 60.0
 _ANSWER_S = 10.0
 #: How long a command or the end of the coordinator waits for the other nodes.
-_COMMAND_S, _END_S = 4.0, 2.0
+_COMMAND_S = 4.0
+_END_S = 2.0
 _MOST_PAGES = 200
 #: The errors of a node that cannot be asked, has no such operation, or gives its refusals no code.
 _OF_EARLIER_VERSIONS = (Older.code, UNKNOWN_OP, Refused.code)
@@ -39,9 +41,15 @@ class HistorySync:
 
     def __init__(self, loop: asyncio.AbstractEventLoop, store: HistoryStore, chronicle: Chronicle, peers: Peers,
                  ledger: Callable[[], Ledger], leader: Callable[[], Optional[str]], defects: Defects) -> None:
-        self._loop, self._store, self._chronicle, self._peers = loop, store, chronicle, peers
-        self._ledger, self._leader, self._defects = ledger, leader, defects
-        self._followed_ledger, self._followed_leader = ledger(), leader()
+        self._loop = loop
+        self._store = store
+        self._chronicle = chronicle
+        self._peers = peers
+        self._ledger = ledger
+        self._leader = leader
+        self._defects = defects
+        self._followed_ledger = ledger()
+        self._followed_leader = leader()
         self._new_ledger_at: Optional[Tuple[int, int]] = None   # the first version, if this node had no ledger
         self._unstored: List[Entry] = []
         self._storing = asyncio.Lock()
@@ -63,7 +71,8 @@ class HistorySync:
 
     def follow(self) -> None:
         """Is called after each step of the core."""
-        ledger, leader = self._ledger(), self._leader()
+        ledger = self._ledger()
+        leader = self._leader()
         if ledger is self._followed_ledger and leader == self._followed_leader:
             return
         if ledger.version and not self._followed_ledger.version:
@@ -71,7 +80,8 @@ class HistorySync:
         if self._running is not None and (leader != self._followed_leader
                                           or ledger.members != self._followed_ledger.members):
             self._running.cancel()      # It may be waiting for a node that is gone.
-        self._followed_ledger, self._followed_leader = ledger, leader
+        self._followed_ledger = ledger
+        self._followed_leader = leader
         self._changed.set()
 
     async def run(self) -> None:
@@ -113,7 +123,8 @@ class HistorySync:
         return False
 
     async def _store_and_compare(self) -> bool:
-        leader, news = self._leader(), self._news
+        leader = self._leader()
+        news = self._news
         if not await self._store_own():
             return False
         if leader is None:
@@ -148,7 +159,8 @@ class HistorySync:
 
     async def _fetch(self, node: str) -> bool:
         await self._require_store()
-        recent, self._recent_buckets = sorted(self._recent_buckets), set()
+        recent = sorted(self._recent_buckets)
+        self._recent_buckets = set()
         answer = await self._ask(node, recent, 0, total(await self._in_thread(self._store.digests)))
         theirs = answer.get("digests")
         if not isinstance(theirs, dict):
@@ -205,7 +217,8 @@ class HistorySync:
                 if not self._is_loaded:
                     for record in await self._load():
                         self._chronicle.learn(record)
-                    self._is_loaded, self._loading = True, None
+                    self._is_loaded = True
+                    self._loading = None
                 count = len(self._unstored)
                 if count:
                     await self._in_thread(partial(self._store.add, self._unstored[:count]))

@@ -32,7 +32,9 @@ class Journal:
     """
 
     def __init__(self, path: str, say: Callable[[str], None], largest: int = LARGEST, recent: int = RECENT) -> None:
-        self.path, self.say, self.largest = path, say, largest
+        self.path = path
+        self.say = say
+        self.largest = largest
         self.lost = 0
         self._followers: List[Follower] = []
         self._cut = _ends_inside_a_line(path)
@@ -121,7 +123,8 @@ class Journal:
         self._shut()
 
     def _shut(self) -> None:
-        file, self._file = self._file, None
+        file = self._file
+        self._file = None
         if file is not None:
             file.close()
 

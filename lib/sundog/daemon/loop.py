@@ -96,8 +96,14 @@ class Daemon(Desk):
 
     def __init__(self, loop: asyncio.AbstractEventLoop, node: Node, cluster: Cluster, name: str, boot: events.Boot,
                  store: Store, journal: AuditedJournal, end: Callable[[Optional[SundogError]], None]) -> None:
-        self.loop, self.node, self.cluster, self.name, self.boot = loop, node, cluster, name, boot
-        self.store, self.journal, self.end = store, journal, end
+        self.loop = loop
+        self.node = node
+        self.cluster = cluster
+        self.name = name
+        self.boot = boot
+        self.store = store
+        self.journal = journal
+        self.end = end
         self.defects = Defects(name, loop.time, journal.say)
         self.presence = Presence(cluster.timing.timeout_s, loop.time())
         self._pulses, self._attaching = Pulses(node, self.tell), Attaching(self)
@@ -123,9 +129,17 @@ class Daemon(Desk):
     def attach(self, lan: Lan, deadline: DeadlineKeeper, execution: Execution, settlement: Settlement,
                control: Socket, disks: Holders, orders: Orders, health: Health, fencer: Fencer,
                pinger: Pinger, reservations: Reservations) -> None:
-        self.lan, self.deadline, self.execution = lan, deadline, execution
-        self.orders, self.health, self.fencer, self.reservations = orders, health, fencer, reservations
-        self.settlement, self.control, self.disks, self.pinger = settlement, control, disks, pinger
+        self.lan = lan
+        self.deadline = deadline
+        self.execution = execution
+        self.orders = orders
+        self.health = health
+        self.fencer = fencer
+        self.reservations = reservations
+        self.settlement = settlement
+        self.control = control
+        self.disks = disks
+        self.pinger = pinger
         self.since = Since(os.path.join(os.path.dirname(control.path), "since"))
         self.since.follow(self.loop.time(), self.node.ledger.groups, late=True)
         self.watched = Watched(self.loop, self.name, execution, lambda: self.node.ledger, self.happen, self.tell,
@@ -229,7 +243,8 @@ class Daemon(Desk):
 
     def _follow_timing(self) -> None:
         """Have the parts go by the configuration and the time-outs that the core has in force."""
-        old, self.cluster = self.cluster, self.node.cluster
+        old = self.cluster
+        self.cluster = self.node.cluster
         self.lan.ids.by_ledger = self.node.ledger.timeouts is not None
         self.stretching.follow()
         self.suspensions.follow()
@@ -256,7 +271,8 @@ class Daemon(Desk):
 
     def _on_tick(self) -> None:
         assert self._tick is not None
-        late_s, now = self.loop.time() - self._tick.when(), self.loop.time()
+        late_s = self.loop.time() - self._tick.when()
+        now = self.loop.time()
         self._tick = None
         if late_s > _LATE * self.cluster.timing.timeout_s and now >= self._late_at + _LATE_AGAIN_S:
             self._late_at = now

@@ -87,7 +87,10 @@ from sundog.solaris.log import log
 from sundog.solaris.smf import UNFINISHED
 from sundog.solaris.urgency import be_urgent
 
-OK, AGAIN, USAGE, MISCONFIGURED = 0, 1, 2, 96
+OK = 0
+AGAIN = 1
+USAGE = 2
+MISCONFIGURED = 96
 _SMF_THREADS = 4
 _REFUSED_AGAIN_S = 60.0
 _FIRST_CHECK_S = 2.0
@@ -125,7 +128,9 @@ class Run:
 
     def __init__(self, paths: Paths, host: Surroundings, types: Mapping[str, type], name: Optional[str] = None) -> None:
         paths.make()
-        self.paths, self.host, self.types = paths, host, types
+        self.paths = paths
+        self.host = host
+        self.types = types
         self._laid_out = os.path.join(paths.run, "laid_out")
         self._fingerprint = os.path.join(paths.run, "layout_fingerprint")
         self._lock = OnlyOne(os.path.join(paths.run, PRIVATE, "lock"), "another sundogd runs on this host",
@@ -155,7 +160,8 @@ class Run:
     async def live(self, keeps_reserve: bool = False) -> int:
         """Until the end; the exit status."""
         self.loop = asyncio.get_running_loop()
-        self.over, self.begun = asyncio.Event(), asyncio.Event()
+        self.over = asyncio.Event()
+        self.begun = asyncio.Event()
         self.loop.set_exception_handler(self._crashed)
         self.daemon = self._put_together()
         for number in self.signals:
@@ -284,7 +290,9 @@ class Run:
         self.daemon.control.changed()
 
     def _put_together(self) -> Daemon:
-        loop, paths, cluster = self.loop, self.paths, self.cluster
+        loop = self.loop
+        paths = self.paths
+        cluster = self.cluster
         daemon = Daemon(loop, self.node, cluster, self.name, self.boot, self.store, self.journal, self._end)
         self.readiness = Readiness(daemon, self.host, self.identity, self.slow)
         self.shutdown = Shutdown(daemon, self.host, self.readiness, self.fast, self.begun)

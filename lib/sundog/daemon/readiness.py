@@ -27,8 +27,12 @@ class Readiness:
     """`slow` is the thread that a hanging pool may hold."""
 
     def __init__(self, daemon: Daemon, host: Surroundings, identity: Identity, slow: Executor) -> None:
-        self.daemon, self.host, self.identity, self.slow = daemon, host, identity, slow
-        self.loop, self.name = daemon.loop, daemon.name
+        self.daemon = daemon
+        self.host = host
+        self.identity = identity
+        self.slow = slow
+        self.loop = daemon.loop
+        self.name = daemon.name
         self.unfit: Dict[str, str] = {}                 # what preflight found last
         self.handed_over = False                        # the coordinator ends: no group is to come here any more
         self._standby = Standby(daemon.tell)
@@ -79,7 +83,8 @@ class Readiness:
 
     def _without_adoptable(self) -> Cluster:
         """Return the configuration without the strays that a start would adopt: a preflight would object to them."""
-        cluster, adoptable = self.daemon.settlement.cluster, self.daemon.strays.register.adoptable()
+        cluster = self.daemon.settlement.cluster
+        adoptable = self.daemon.strays.register.adoptable()
         if not adoptable:
             return cluster
         return replace(cluster, groups={
@@ -99,11 +104,13 @@ class Readiness:
             self._cut_off.update(found)
             self.unfit = {**found, **self.unfit}      # that a link is back the next preflight says
             self.report()
-            before, self._without_network = self._without_network, set(found)
+            before = self._without_network
+            self._without_network = set(found)
             self.may_be_fit(before - found.keys())
 
     def _say_identity(self, troubles: List[str]) -> None:
-        said, self.daemon.identity = self.daemon.identity, "; ".join(troubles)
+        said = self.daemon.identity
+        self.daemon.identity = "; ".join(troubles)
         if self.daemon.identity not in ("", said):
             self.daemon.tell("IDENTITY-WRONG", "error", self.daemon.identity)
         elif said and not troubles:
@@ -115,10 +122,13 @@ class Readiness:
 
     def report(self) -> None:
         """What preflight found, and what the probes say against every group that does not run here."""
-        sick, active = self.daemon.health.unfit, self.daemon.execution.active()
+        sick = self.daemon.health.unfit
+        active = self.daemon.execution.active()
         leaves = {}
         if self.handed_over:
-            sick, active, leaves = parting.LEAVING, (), {parting.MARK: parting.LEAVING}
+            sick = parting.LEAVING
+            active = ()
+            leaves = {parting.MARK: parting.LEAVING}
         groups = self.daemon.settlement.cluster.groups if sick else {}
         ill = {name: sick for name, group in groups.items() if self.name in group.nodes and name not in active}
         refused = {name: f"its SMF instances cannot be set up: {shorten_message(cause, MAX_REASON)}"

@@ -19,13 +19,15 @@ from sundog.config.install import PRIVATE, write
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 
-PIECES, PIECE = 4, 1 << 20
+PIECES = 4
+PIECE = 1 << 20
 FULL = (errno.ENOSPC, errno.EDQUOT)
 _REFILL_EVERY_S = 60.0
 #: The oldest piece is written again at the start, and then once in so many refills.
 _RENEW_EVERY = 60
 #: ZFS hands out freed space only after the next transaction groups.
-_TRIES_FOR_A_PIECE, _PAUSE_S = 10, 0.05
+_TRIES_FOR_A_PIECE = 10
+_PAUSE_S = 0.05
 
 Result = TypeVar("Result")
 
@@ -34,7 +36,8 @@ class Reserve:
     """The files `reserve.N` in `folder`. `say` writes to the SMF log."""
 
     def __init__(self, folder: str, say: Callable[[str], None]) -> None:
-        self._folder, self._say = folder, say
+        self._folder = folder
+        self._say = say
         self._paths = [os.path.join(folder, f"reserve.{number}") for number in range(1, PIECES + 1)]
 
     def write(self, attempt: Callable[[], Result]) -> Result:

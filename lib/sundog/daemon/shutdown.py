@@ -18,7 +18,11 @@ class Shutdown:
 
     def __init__(self, daemon: Daemon, host: Surroundings, readiness: Readiness, fast: Executor,
                  begun: asyncio.Event) -> None:
-        self.daemon, self.host, self.readiness, self.fast, self.begun = daemon, host, readiness, fast, begun
+        self.daemon = daemon
+        self.host = host
+        self.readiness = readiness
+        self.fast = fast
+        self.begun = begun
         self.loop = daemon.loop
         self.leaving = False                            # SMF has asked for the end
         self.handing_over = asyncio.Lock()

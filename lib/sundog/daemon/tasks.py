@@ -13,7 +13,8 @@ class Tasks:
     """`what` names them when one fails; a failure goes to the loop's exception handler, which ends the daemon."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, what: str) -> None:
-        self._loop, self._what = loop, what
+        self._loop = loop
+        self._what = what
         self._running: "Set[asyncio.Task[None]]" = set()
 
     def begin(self, work: Coroutine[Any, Any, None]) -> "asyncio.Task[None]":
@@ -60,7 +61,8 @@ def in_thread(loop: asyncio.AbstractEventLoop, call: Callable[[], Any]) -> "asyn
             answer.set_exception(error)
 
     def run() -> None:
-        error, result = None, None
+        error = None
+        result = None
         try:
             result = call()
         except Exception as raised:  # noqa: BLE001 (handed on to who waits)

@@ -11,14 +11,16 @@ from sundog.errors import NotPermitted
 
 class Windows:
     def __init__(self, daemon: Coordinator) -> None:
-        self._daemon, self._look_at = daemon, 0.0
+        self._daemon = daemon
+        self._look_at = 0.0
 
     def look(self, now: float) -> None:
         daemon = self._daemon
         if now < self._look_at or daemon.node.leader != daemon.name:
             return
         self._look_at = now + daemon.cluster.timing.timeout_s
-        clock, groups = time.localtime(), daemon.cluster.groups
+        clock = time.localtime()
+        groups = daemon.cluster.groups
         due = [name for name, entry in daemon.node.ledger.groups.items()
                if name in groups and entry.state == ONLINE and failback.preferred(groups[name], entry.owner)
                and window_is_open(groups[name].failback, 60 * clock.tm_hour + clock.tm_min)]

@@ -32,7 +32,10 @@ from sundog.failfast.server import (
 )
 from sundog.folders import make_run_folder
 
-OK, AGAIN, USAGE, MISCONFIGURED = 0, 1, 2, 96
+OK = 0
+AGAIN = 1
+USAGE = 2
+MISCONFIGURED = 96
 LOCK = "/var/run/sundog/failfast.lock"
 USED = "usage: sundog-failfast [-h]\n"
 HELP = USED + """

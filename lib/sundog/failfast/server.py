@@ -30,7 +30,8 @@ FMRI = "svc:/system/sundog/failfast:default"
 #: There while reboot(8) or halt(8) end this host.
 RESETTING = "/etc/svc/volatile/resetting"
 #: The order in which deadlines lie in the mapped file: the lease's, and that of the host's orderly end.
-LEASE, STOP = 0, 1
+LEASE = 0
+STOP = 1
 LOCK_ALL_MEMORY = 3                     # MCL_CURRENT | MCL_FUTURE
 
 _RECORD = struct.Struct(">dI")          # deadline (0: none), CRC-32 of it
@@ -102,9 +103,14 @@ class Watchdog:
     def follow(self, period_s: float, interrupt: int, words: list[str]) -> None:
         """Another configuration, or the same again. No words: what counts is stopped."""
         if words and (period_s, interrupt, words) != (self.period_s, self.interrupt, self.words):
-            self.period_s, self.interrupt, self.words = period_s, interrupt, words
-            self._todo, self._due_at, self.failed = [], 0.0, 0
-            self.counting, self._unknown = False, True
+            self.period_s = period_s
+            self.interrupt = interrupt
+            self.words = words
+            self._todo = []
+            self._due_at = 0.0
+            self.failed = 0
+            self.counting = False
+            self._unknown = True
         elif not words and self.words:
             self.words, self._given_up, self._due_at = [], self.words, 0.0
 
@@ -187,7 +193,8 @@ class Keeper:
     """What failfast holds: two deadlines, what happens at their end, the watchdog. `ending`: SMF wants it gone."""
 
     def __init__(self, path: str = KEPT) -> None:
-        self.lease, self.stop = Deadline(path, LEASE), Deadline(path, STOP)
+        self.lease = Deadline(path, LEASE)
+        self.stop = Deadline(path, STOP)
         self.expiry = PRESET
         self.watchdog = Watchdog()
         self.ending = False
@@ -210,7 +217,8 @@ class Keeper:
         return b"bad " + datagram[:100] if said is None else f"ok {words[1]} {said}".rstrip().encode()
 
     def _carry_out(self, words: list[str], more: list[bytes]) -> str | None:
-        verb, value = words[0], words[2] if len(words) == 3 else None
+        verb = words[0]
+        value = words[2] if len(words) == 3 else None
         if verb == "disarm" and value is None:
             self.lease.set(None)
         elif verb == "stop" and value == "none":

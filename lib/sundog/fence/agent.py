@@ -14,7 +14,9 @@ from sundog.solaris.run import Done, Run, run
 
 TITLE = "ClusterLabs fence agent"
 EXAMPLE = "{type: agent, agent: fence_ipmilan, options: {ip: 10.9.0.1}, password_file: /etc/sundog/bmc}"
-Params, KEYS, check = Agent, agents.KEYS, agents.check
+Params = Agent
+KEYS = agents.KEYS
+check = agents.check
 
 PLACES = ("/usr/sbin", "/usr/local/sbin", "/opt/local/sbin", "/opt/sundog/sbin")
 _SAYS_OFF = "Status: OFF"
@@ -27,7 +29,8 @@ def build(spec: Record, cluster: str) -> Agent:
 def identity(spec: Record) -> Tuple[str, ...]:
     if "agent" not in spec:
         return ()
-    agent, given = str(spec.value("agent")), {name: found.value for name, found in spec.record("options").items()}
+    agent = str(spec.value("agent"))
+    given = {name: found.value for name, found in spec.record("options").items()}
     controller = agents.controller(agent, given)
     return (controller, "") if controller else (agent, *sorted(f"{name}={value}" for name, value in given.items()))
 
@@ -49,7 +52,8 @@ class AgentDevice(Device):
     def __init__(self, level: FenceLevel, node: str, run: Run = run) -> None:
         super().__init__(level, node)
         assert isinstance(level.params, Agent)
-        self.params, self.run = level.params, run
+        self.params = level.params
+        self.run = run
         self.resumes = level.params.agent in RESUMED
 
     def ready(self) -> None:
@@ -78,7 +82,8 @@ class AgentDevice(Device):
             raise self._failure(done)
 
     def _ask(self, action: str, patience_s: float) -> Done:
-        own, tool = self.params, self._tool()
+        own = self.params
+        tool = self._tool()
         given = [("action", action), *own.options, *self._secrets()]
         if own.agent in TIMED and self.level.timeout_s > time_of(own.agent, dict(own.options)) \
                 and "power_timeout" not in [plain(name) for name, _ in own.options]:

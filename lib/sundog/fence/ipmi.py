@@ -17,7 +17,8 @@ EXAMPLE = "{type: ipmi, address: 10.9.0.1, user: sundog, password_file: /etc/sun
 
 _USER_BYTES = 16                        # IPMI 2.0, 22.28
 #: Seconds that ipmitool waits for one answer, and how often it asks (-N, -R).
-_ONE_ANSWER_S, _TIMES = 1, 3
+_ONE_ANSWER_S = 1
+_TIMES = 3
 #: What it says of a login that was refused, and of a controller that does not even say how to log in.
 _REFUSED = ("rakp 2 hmac", "rakp 2 message indicates", "rakp 4 message", "unauthorized", "password")
 _SILENT = ("Get Auth Capabilities error", "Get Channel Authentication Capabilities")
@@ -49,7 +50,8 @@ class IpmiDevice(Device):
     def __init__(self, level: FenceLevel, node: str, run: Run = run) -> None:
         super().__init__(level, node)
         assert isinstance(level.params, Params)
-        self.params, self.run = level.params, run
+        self.params = level.params
+        self.run = run
 
     def ready(self) -> None:
         self._tool()
@@ -67,7 +69,8 @@ class IpmiDevice(Device):
         self._ask("on", patience_s)
 
     def _ask(self, verb: str, patience_s: float) -> Done:
-        tool, own = self._tool(), self.params
+        tool = self._tool()
+        own = self.params
         suite = [] if own.cipher is None else ["-C", str(own.cipher)]
         # By itself it asks for an administrator's session, which is refused to an operator, who may switch the power.
         argv = [tool, "-v", "-I", "lanplus", "-H", own.address, "-U", own.user, "-L", "OPERATOR",
@@ -89,7 +92,8 @@ class IpmiDevice(Device):
         return tool
 
     def _failure(self, done: Done) -> FenceFailed:
-        said, by_hand = done.last_line or None, f"try: {' '.join(done.argv)}"
+        said = done.last_line or None
+        by_hand = f"try: {' '.join(done.argv)}"
         if done.timed_out:
             return NoAnswer(f"{self.name} did not answer within {done.took_s:.0f} s", by_hand, said)
         told = next((line for line in done.said.splitlines() if any(word in line.lower() for word in _REFUSED)), "")

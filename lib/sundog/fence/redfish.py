@@ -24,7 +24,8 @@ EXAMPLE = ("{type: redfish, address: 10.9.0.1, user: sundog, password_file: /etc
            "certificate: /etc/sundog/bmc.pem}")
 
 ROOT = "/redfish/v1/"
-SYSTEMS, SESSIONS = ROOT + "Systems", ROOT + "SessionService/Sessions"
+SYSTEMS = ROOT + "Systems"
+SESSIONS = ROOT + "SessionService/Sessions"
 RESET = "#ComputerSystem.Reset"
 _LARGEST = 1 << 20
 _MOVED = (301, 302, 307, 308)
@@ -169,7 +170,8 @@ class RedfishDevice(Device):
         if made.status in _MOVED and made.location:
             made = self._asked("POST", self._moved("POST", path, made.location), until, login, login=False)
         if 200 <= made.status < 300 and made.token:
-            self._token, self._session = made.token, urlsplit(made.location).path
+            self._token = made.token
+            self._session = urlsplit(made.location).path
         return made
 
     def _log_out(self) -> None:
@@ -188,7 +190,8 @@ class RedfishDevice(Device):
         return to._replace(scheme="", netloc="").geturl()
 
     def _asked(self, verb: str, path: str, until: float, body: Optional[Dict[str, str]], login: bool = True) -> Answer:
-        own, left_s = self.params, until - time.monotonic()
+        own = self.params
+        left_s = until - time.monotonic()
         if left_s <= 0:
             raise NoAnswer(f"{self.name} did not answer in time", self._by_hand(path))
         headers = {"Accept": "application/json", "Content-Type": "application/json"}

@@ -16,7 +16,9 @@ from sundog.solaris.sgpersist import Disk, tool
 TITLE = "SCSI-3 persistent reservations"
 EXAMPLE = "{type: scsi, disks: [/dev/rdsk/c0t3d0s2]}"
 BARS = True
-Params, KEYS, build = scsi.Scsi, scsi.KEYS, scsi.level_of
+Params = scsi.Scsi
+KEYS = scsi.KEYS
+build = scsi.level_of
 
 
 def label(p: scsi.Scsi) -> str:
@@ -29,12 +31,14 @@ def device(level: FenceLevel, node: str, me: str) -> Device:
 
 class ScsiDevice(Device):
     bars = True
-    found, done = "has no key of it on any disk", "took its key off every disk"
+    found = "has no key of it on any disk"
+    done = "took its key off every disk"
 
     def __init__(self, level: FenceLevel, node: str, me: str, run: Run = run) -> None:
         super().__init__(level, node)
         assert isinstance(level.params, scsi.Scsi)
-        self.params, self.me = level.params, me
+        self.params = level.params
+        self.me = me
         self.victim, self.own = scsi.key(self.params.cluster, node), scsi.key(self.params.cluster, me)
         self.disks = [Disk(path, run) for path in self.params.on(me)]
 

@@ -2,8 +2,12 @@
 from typing import Dict, NamedTuple
 
 #: The verdict on a cluster. `critical` also names a severity.
-OK, DEGRADED, CRITICAL, STOPPED = "ok", "degraded", "critical", "stopped"
-WARNING, UNKNOWN = "warning", "unknown"
+OK = "ok"
+DEGRADED = "degraded"
+CRITICAL = "critical"
+STOPPED = "stopped"
+WARNING = "warning"
+UNKNOWN = "unknown"
 #: Worst first.
 SEVERITIES = (CRITICAL, WARNING, UNKNOWN)
 

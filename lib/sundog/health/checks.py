@@ -27,7 +27,8 @@ def of_group(group: Group, node: str, ledger: Ledger, states: Mapping[str, str],
     failures = [f"{name} is {state}" for name, state in not_online.items() if state in _STOPPED_STATES]
     checks: List[Union[Resource, Monitor]] = [*group.resources, *group.monitors]
     for check in (one for one in checks if one.name in rows):
-        row, name = rows[check.name], f"{group.name}.{check.name}"
+        row = rows[check.name]
+        name = f"{group.name}.{check.name}"
         is_monitor = isinstance(check, Monitor)
         is_paused = is_suspended or check.name in frozen or getattr(check, "resource", "") in frozen
         if row["state"] == "bad" and row.get("acts", True) and not is_paused:
@@ -55,7 +56,8 @@ def of_host(cluster: Cluster, node: str, ledger: Ledger, rows: Mapping[str, Row]
     frozen = upkeep.parts(ledger.upkeep, "")
     members = {name for monitor in cluster.monitors for name in monitor.members}
     for monitor in (one for one in cluster.monitors if one.name in rows):
-        name, row = monitor.name, rows[monitor.name]
+        name = monitor.name
+        row = rows[monitor.name]
         remedy = f"run 'sundog monitor test {name} --node {node}'"
         if row["state"] == "bad" and name not in frozen and name not in members:
             yield Problem("host-monitor-failed", name, node, f"{node}: {name} says: {row['said']}", remedy)
@@ -67,7 +69,8 @@ def of_host(cluster: Cluster, node: str, ledger: Ledger, rows: Mapping[str, Row]
 
 def _of_row(name: str, node: str, check: Union[Resource, Monitor], row: Row, remedy: str) -> Optional[Problem]:
     """A check that is waiting for its first result has no problem yet: the start has just succeeded."""
-    subject, state = f"health check {name} on {node}", row["state"]
+    subject = f"health check {name} on {node}"
+    state = row["state"]
     if state == "bad":
         return Problem("check-failed", name, node, f"{subject} fails: {row['said']}", remedy)
     if state == "unknown":

@@ -6,7 +6,10 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.health.problem import Problem
 
 #: Why a voter does not vote.
-SILENT, DISTRUSTED, REINITIALISED, NOT_ADMITTED = "silent", "distrusted", "reinitialised", "not-admitted"
+SILENT = "silent"
+DISTRUSTED = "distrusted"
+REINITIALISED = "reinitialised"
+NOT_ADMITTED = "not-admitted"
 
 
 class FenceTest(NamedTuple):

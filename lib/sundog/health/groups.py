@@ -62,7 +62,8 @@ def problems(evidence: Evidence) -> Iterator[Problem]:
 
 def _outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Problem]:
     """Return why the group does not serve, if it should."""
-    owner, explain = entry.owner, f"see 'sundog explain {name}'"
+    owner = entry.owner
+    explain = f"see 'sundog explain {name}'"
     if is_owner_down(entry, evidence):
         return Problem("group-owner-down", name, owner,
                        f"group {name} may not be serving: its owner {owner} is down, and the failover has to wait",
@@ -88,7 +89,8 @@ def _outage(name: str, entry: GroupEntry, evidence: Evidence) -> Optional[Proble
 
 def _unwanted(name: str, entry: GroupEntry) -> Optional[Problem]:
     """A group that an operator took offline has no problem. One that the cluster has switched off does."""
-    message, remedy = f"group {name} is {entry.state}: {entry.why}", f"run 'sundog group online {name}'"
+    message = f"group {name} is {entry.state}: {entry.why}"
+    remedy = f"run 'sundog group online {name}'"
     if entry.cause.code in (codes.FINAL_STOP, codes.SPLIT_BRAIN):
         return Problem("group-down", name, None, message, f"remove the cause, then {remedy}", name)
     if entry.cause.code == codes.MANUAL_START:
@@ -105,7 +107,8 @@ def _is_planned(entry: GroupEntry, ledger: Ledger) -> bool:
 
 
 def _placement_problems(group: Group, entry: GroupEntry, evidence: Evidence, load: Load) -> Iterator[Problem]:
-    name, owner = group.name, entry.owner or ""
+    name = group.name
+    owner = entry.owner or ""
     if entry.state != ONLINE:
         return
     if upkeep.drained(evidence.ledger.upkeep, owner) is not None:
@@ -119,7 +122,8 @@ def _placement_problems(group: Group, entry: GroupEntry, evidence: Evidence, loa
 
 def _recorded_problems(name: str, entry: GroupEntry) -> Iterator[Problem]:
     if entry.failures:
-        nodes, last = [failure.node for failure in entry.failures], entry.failures[-1]
+        nodes = [failure.node for failure in entry.failures]
+        last = entry.failures[-1]
         count = sum(failure.count for failure in entry.failures)
         times = f" {count} times" if count > len(nodes) else ""
         yield Problem("failure-recorded", name, last.node if len(nodes) == 1 else None,

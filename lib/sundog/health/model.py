@@ -28,7 +28,8 @@ def assess(evidence: Evidence) -> List[Problem]:
 
 
 def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
-    name, is_stopped = evidence.cluster.name, whole.is_stopped(evidence.ledger)
+    name = evidence.cluster.name
+    is_stopped = whole.is_stopped(evidence.ledger)
     if is_stopped:
         yield Problem("cluster-stopped", name, None, f"cluster {name} was stopped by an operator",
                       "run 'sundog cluster start'", planned=True)
@@ -43,7 +44,8 @@ def _cluster_problems(evidence: Evidence) -> Iterator[Problem]:
 
 
 def _node_problems(evidence: Evidence) -> Iterator[Problem]:
-    ledger, view = evidence.ledger, evidence.view
+    ledger = evidence.ledger
+    view = evidence.view
     is_stopped = whole.is_stopped(ledger)
     for node in evidence.cluster.nodes:
         if node in ledger.detached:

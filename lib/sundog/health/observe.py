@@ -13,7 +13,8 @@ from sundog.health.evidence import DISTRUSTED, NOT_ADMITTED, REINITIALISED, SILE
 
 # In parts of timing.timeout, after which the leader counts a vote as lost. By then no report says that a dead device
 # is reached, and none says yet that it is not: so no single node is blamed for it in between.
-_REACHED_WITHIN, _UNREACHED_AFTER = 0.5, 1.5
+_REACHED_WITHIN = 0.5
+_UNREACHED_AFTER = 1.5
 
 
 def has_quorum(node: Node, now: float) -> bool:
@@ -36,11 +37,14 @@ def groups_without_standby(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> Ma
 def cluster_view(node: Node, now: float,
                  search: Callable[[Cluster, Nodes, Ledger], Mapping[str, str]] = groups_without_standby) -> ClusterView:
     """Return the leader's view, or what a node that does not lead can tell of it."""
-    cluster, ledger, view = node.cluster, node.ledger, node.leader_view(now)
+    cluster = node.cluster
+    ledger = node.ledger
+    view = node.leader_view(now)
     if view is None:
         heard = heard_nodes(node, now)
         return ClusterView(silent=tuple(name for name in cluster.nodes if name not in heard))
-    silent, old_configuration = [], []
+    silent = []
+    old_configuration = []
     for name, member in ledger.members.items():
         if not member.joined:
             continue                    # the ledger tells that, and tells sooner when the node is back
@@ -55,7 +59,8 @@ def cluster_view(node: Node, now: float,
 
 
 def _lost_votes(node: Node, now: float) -> Dict[str, str]:
-    ledger, ages = node.ledger, node.voting.roll.ages(now)
+    ledger = node.ledger
+    ages = node.voting.roll.ages(now)
     lost = {}
     for name in sorted({*ledger.voters, *voters.wanted(node.cluster)}):
         named = ledger.voters.get(name)
@@ -76,7 +81,8 @@ def _lost_votes(node: Node, now: float) -> Dict[str, str]:
 def core_report(node: Node, now: float) -> NodeReport:
     """Return the part of a node's report that its core knows: its quorum devices and heartbeat links."""
     timeout_s = node.cluster.timing.timeout_s
-    reached, unreached = [], []
+    reached = []
+    unreached = []
     for name, disk in node.voting.disks.by_name.items():
         if node.voting.roll.idle.get(name) == watching.WAIT and node.leader != node.name:
             continue                    # this node does not look at it while another leads

@@ -123,7 +123,8 @@ def _fence_devices(reports: Reports) -> Iterator[Problem]:
 
 def _standbys(evidence: Evidence, view: ClusterView) -> Iterator[Problem]:
     for name, reasons in view.no_standby.items():
-        group, entry = evidence.cluster.groups.get(name), evidence.ledger.groups.get(name, NEW)
+        group = evidence.cluster.groups.get(name)
+        entry = evidence.ledger.groups.get(name, NEW)
         if group is None or entry.state != ONLINE or entry.strays or groups.is_owner_down(entry, evidence):
             continue
         standbys = [node for node in group.nodes if node != entry.owner]

@@ -9,7 +9,8 @@ from typing import Any, Dict, Iterable, Iterator, List, Mapping, NamedTuple, Seq
 Entry = Mapping[str, Any]
 
 #: The two clocks of a host may differ by this much, and drift by this part of the time, while nobody sets either.
-_TOLERANCE_S, _DRIFT = 5.0, 0.001
+_TOLERANCE_S = 5.0
+_DRIFT = 0.001
 #: A clock that was further ahead was simply wrong, and nobody continues from such a time.
 LARGEST_STEP_S = 25 * 3600.0
 #: Entries whose numbers differ by more are of different journals, which were joined in one file.
@@ -51,8 +52,11 @@ def with_peaks(entries: Iterable[Entry]) -> Iterator[Tuple[float, Entry]]:
     """
     last: Dict[object, Reading] = {}
     for entry in entries:
-        host, wall_s = entry.get("host"), seconds(entry.get("time", ""))
-        seq, at, peak_s = seq_of(entry), entry.get("at") or 0.0, wall_s
+        host = entry.get("host")
+        wall_s = seconds(entry.get("time", ""))
+        seq = seq_of(entry)
+        at = entry.get("at") or 0.0
+        peak_s = wall_s
         before = last.get(host)
         if before is not None and 0 < seq - before.seq <= _LARGEST_GAP:
             # After a reboot the monotonic clock tells nothing, and the wall clock may still have been set back.
@@ -70,13 +74,17 @@ def with_peaks(entries: Iterable[Entry]) -> Iterator[Tuple[float, Entry]]:
 def present_times(entries: Sequence[Entry], now_s: float, now_at: float) -> List[float]:
     """Return the times of one host's entries, oldest first, by its clock as it is set now. They never decrease."""
     times: List[float] = []
-    later_s, later_at, step_s = now_s, now_at, 0.0
+    later_s = now_s
+    later_at = now_at
+    step_s = 0.0
     for entry in reversed(entries):
-        wall_s, at = seconds(entry.get("time", "")), entry.get("at") or later_at
+        wall_s = seconds(entry.get("time", ""))
+        at = entry.get("at") or later_at
         if wall_s <= later_s:
             step_s = 0.0
         elif wall_s - step_s > later_s:
             step_s = wall_s - later_s + max(later_at - at, 0)
-        later_s, later_at = wall_s - step_s, at
+        later_s = wall_s - step_s
+        later_at = at
         times.append(later_s)
     return times[::-1]

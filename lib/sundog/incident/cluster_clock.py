@@ -22,7 +22,9 @@ class ClusterClock:
 
     def __init__(self, path: str = "", monotonic: Callable[[], float] = time.monotonic,
                  wall: Callable[[], float] = time.time) -> None:
-        self._path, self._monotonic, self._wall = path, monotonic, wall
+        self._path = path
+        self._monotonic = monotonic
+        self._wall = wall
         self._leader_wall_offset: Optional[float] = None
         kept = _kept_offset(path)
         self._offset = kept or Reading(os.urandom(4).hex(), wall() - monotonic())

@@ -21,7 +21,8 @@ LAST_WORDS = "last-words"
 #: Characters of each of their texts.
 LONGEST_LAST_WORDS = 300
 #: Entries that a coordinator has in memory, and that one answer of it may have.
-RECENT, MOST_LINES = 1000, 10000
+RECENT = 1000
+MOST_LINES = 10000
 #: Clocks that differ by less count as the same: hosts may answer this much later than others.
 OTHER_CLOCK_S = 60.0
 SEVERITIES = ("notice", "warning", "error")
@@ -61,7 +62,8 @@ class Choice:
 
         `since` is a place in the journal: what was written after it fits, also if the clock was set back meanwhile.
         """
-        since_s, others = clocks.seconds(self.since) if self.since else float("-inf"), replace(self, since="")
+        since_s = clocks.seconds(self.since) if self.since else float("-inf")
+        others = replace(self, since="")
         return ((peak_s, entry) for peak_s, entry in clocks.with_peaks(found)
                 if peak_s >= since_s and others.fits(entry))
 

@@ -33,7 +33,8 @@ class NodeIncidents:
         self._repeats: Dict[str, int] = {}
 
     def take(self, place: int, at: float, entry: Entry) -> None:
-        code, node = str(entry["code"]), str(entry["node"])
+        code = str(entry["code"])
+        node = str(entry["node"])
         if code in WARNINGS or code in ("HOST-MONITOR-BAD", "HOST-MONITOR-GOOD"):
             self._take_finding(place, at, entry)
         elif code == "NO-LEADER" and entry.get("own"):
@@ -51,9 +52,12 @@ class NodeIncidents:
                 self._close(monitors.pop(name), at, entry)
 
     def _take_finding(self, place: int, at: float, entry: Entry) -> None:
-        code, node, time = str(entry["code"]), str(entry["node"]), str(entry["time"])
+        code = str(entry["code"])
+        node = str(entry["node"])
+        time = str(entry["time"])
         found = facts.finding(entry)
-        monitors, monitor = self._monitors.setdefault(node, {}), found.monitor or found.resource
+        monitors = self._monitors.setdefault(node, {})
+        monitor = found.monitor or found.resource
         if code == "HOST-MONITOR-GOOD":
             self._close(monitors.pop(monitor, None), at, entry)
             return
@@ -61,11 +65,14 @@ class NodeIncidents:
         if not is_warning and monitor in monitors:
             return
         if WARNINGS.get(code):
-            name, said = WARNINGS[code], str(entry["text"])
+            name = WARNINGS[code]
+            said = str(entry["text"])
         elif found.resource:
-            name, said = found.resource, sentences.check_result(found)
+            name = found.resource
+            said = sentences.check_result(found)
         else:
-            name, said = f"monitor {found.monitor}", found.detail
+            name = f"monitor {found.monitor}"
+            said = found.detail
         if not is_warning:
             monitors[monitor] = len(self.found)
         self._open(place, at, Incident(
@@ -74,7 +81,8 @@ class NodeIncidents:
             0.0 if is_warning else None))
 
     def _lose_quorum(self, place: int, at: float, entry: Entry) -> None:
-        node, time = str(entry["node"]), str(entry["time"])
+        node = str(entry["node"])
+        time = str(entry["time"])
         if node in self._no_quorum and not self.found[self._no_quorum[node]][1].ended:
             return                      # its coordinator was restarted meanwhile
         name = f"{entry.get('ledger', 0)}-{node}-quorum"
@@ -92,7 +100,8 @@ class NodeIncidents:
         if index is None:
             return
         place, old = self.found[index]
-        time, lasted_s = str(entry["time"]), max(at - self._began_at[index], 0.0)
+        time = str(entry["time"])
+        lasted_s = max(at - self._began_at[index], 0.0)
         self.found[index] = place, old._replace(ended=end_time(old.began, lasted_s, time), changed=time, leaderless="",
                                                 entries=(*old.entries, entry), lasted_s=round(lasted_s, 3))
 

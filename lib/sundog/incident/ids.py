@@ -16,7 +16,8 @@ def find(incidents: Sequence[Incident], wanted: str) -> Optional[Incident]:
     parts = _ID.fullmatch(wanted)
     if exact is not None or parts is None:
         return exact
-    version, node = int(parts["version"]), parts["node"] or ""
+    version = int(parts["version"])
+    node = parts["node"] or ""
     named = [one for one in incidents if not one.finding and any(_names(entry, version, node) for entry in one.entries)]
     # The loss of quorum was named after a version that belongs to the incident before it.
     named.sort(key=lambda one: not any(entry["code"] == "NO-LEADER" for entry in one.entries))

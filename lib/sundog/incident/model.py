@@ -4,8 +4,15 @@ from typing import Any, Mapping, NamedTuple, Optional, Tuple
 Entry = Mapping[str, Any]
 
 #: How a group is. All but the first and the last: nobody can use it, or not all of it.
-SERVES, STARTING, STOPPING, DOWN, NOWHERE, WAITS, BLOCKED, ILL, OFF = (
-    "serves", "starting", "stopping", "down", "nowhere", "waits", "blocked", "ill", "off")
+SERVES = "serves"
+STARTING = "starting"
+STOPPING = "stopping"
+DOWN = "down"
+NOWHERE = "nowhere"
+WAITS = "waits"
+BLOCKED = "blocked"
+ILL = "ill"
+OFF = "off"
 
 
 class Fared(NamedTuple):

@@ -7,7 +7,10 @@ from typing import Any, Dict, Iterable, List, Mapping, NamedTuple, Optional, Seq
 from sundog.core.cause import codes
 from sundog.incident import facts, times
 
-NOTICED, STOPPED, PASSED_ON, STARTED = "noticed", "stopped", "passed on", "started"
+NOTICED = "noticed"
+STOPPED = "stopped"
+PASSED_ON = "passed on"
+STARTED = "started"
 ANSWERED = "first answer"
 KINDS = (NOTICED, STOPPED, PASSED_ON, STARTED, ANSWERED)
 #: What a node that fell silent has to do with a group that starts elsewhere so much later, seconds.
@@ -127,7 +130,8 @@ def with_answers(found: Sequence[Move], entries: Iterable[Entry]) -> List[Move]:
 
 def moves(entries: Iterable[Entry], group: str) -> List[Move]:
     """Return the moves since the group was last created, the oldest first. One that is under way is not among them."""
-    reader, stopwatch = _Reader(), times.Stopwatch()
+    reader = _Reader()
+    stopwatch = times.Stopwatch()
     for entry in entries:
         at = stopwatch.read(entry)
         if entry.get("group") == group or entry.get("code") == "NODE-DOWN":
@@ -161,12 +165,17 @@ class _Reader:
             self._owner = str(entry["was"])
         handler(self, at, str(entry.get("node") or ""), entry)
         if entry.get("late"):           # it was over when this host learned of it: nothing is known of its length
-            self._phases, self._silent, self._lost_at = [], {}, None
+            self._phases = []
+            self._silent = {}
+            self._lost_at = None
 
     def _follow_existence(self, cause: str) -> None:
         """A group that is created under the name of a removed one has nothing of its past."""
         if not self._phases and cause != codes.REMOVED and self._is_removed:
-            self.moves, self._lost_at, self._owner, self._silent = [], None, "", {}
+            self.moves = []
+            self._lost_at = None
+            self._owner = ""
+            self._silent = {}
         self._is_removed = cause == codes.REMOVED
 
     def _open(self, kind: str, text: str, at: float, why: str = "") -> None:
@@ -188,7 +197,10 @@ class _Reader:
             away_s = at - self._lost_at if served and self._lost_at is not None else None
             phases = tuple(phase.shifted(self._to_wall_s) for phase in self._phases)
             self.moves.append(Move(self._source, target, self._why, phases, away_s))
-        self._phases, self._ill, self._failed_at, self._silent = [], None, None, {}
+        self._phases = []
+        self._ill = None
+        self._failed_at = None
+        self._silent = {}
         self._owner = target
         if served:
             self._lost_at = None
@@ -227,7 +239,9 @@ class _Reader:
         if self._is(STARTED) and self._starts_on == node:
             return                      # several journals tell of it
         if facts.cause(entry).code == codes.FIRST_START and not self._phases:
-            self.moves, self._lost_at, self._owner = [], None, ""
+            self.moves = []
+            self._lost_at = None
+            self._owner = ""
         gone = self._owner
         if not gone and entry["code"] == "TAKEOVER" and self._lost_at is None and "ledger" not in entry:
             gone = next(reversed(self._silent), "")     # a journal may begin after the group's last start
@@ -262,7 +276,9 @@ class _Reader:
 
     def stays(self, at: float, node: str, entry: Entry) -> None:
         """A stop that was given up is no move."""
-        self._phases, self._lost_at, self._owner = [], None, node
+        self._phases = []
+        self._lost_at = None
+        self._owner = node
 
 
 _HANDLERS = {

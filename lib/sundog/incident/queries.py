@@ -23,7 +23,8 @@ def journal(path: str, lines: int, choice: Mapping[str, Any]) -> Answer:
 
 def incidents(folder: str, lines: int, wanted: str = "", group: str = "", planned: bool = False) -> Answer:
     """The last ones, or the one with the id `wanted`. `skipped`: what is damaged. Raises ConfigProblem."""
-    history, now = read.entries(folder), time.time()
+    history = read.entries(folder)
+    now = time.time()
     every = story.incidents(history, now, warnings=bool(wanted))
     every = [*_of_earlier_ledger(history, now, {one.id for one in every}), *every]
     listed = [one for one in every if planned or not _is_hidden(one)]

@@ -31,7 +31,8 @@ class History(List[Dict[str, Any]]):
 def entries(folder: str = DIRECTORY) -> History:
     """Read the history in a folder. Raises ConfigProblem if there is none, or it may not be read."""
     history = History()
-    path, shared = os.path.join(folder, FILE), os.path.join(folder, HISTORY)
+    path = os.path.join(folder, FILE)
+    shared = os.path.join(folder, HISTORY)
     history.local = chronicle(folder, history.skipped)
     history.is_shared = os.path.lexists(shared)
     history.now = cluster_clock.present(_CLOCK) if folder == DIRECTORY else None
@@ -68,7 +69,8 @@ def of_file(path: str, skipped: List[str]) -> Iterator[Dict[str, Any]]:
 
 def usable(path: str, skipped: List[str]) -> Iterator[Dict[str, Any]]:
     """Yield the entries of a file or pipe, and add to `skipped` what is left out. Raises OSError."""
-    damage, invalid = reader.Damage(), 0
+    damage = reader.Damage()
+    invalid = 0
     for entry in reader.stream(path, damage):
         if records.is_valid(entry):
             yield entry

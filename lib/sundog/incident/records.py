@@ -43,7 +43,8 @@ _LARGEST = 1e11
 
 def is_valid(entry: Entry) -> bool:
     """Can the fields that incidents and timelines use be used? reader.py has checked those of any journal."""
-    clock, steps = entry.get("clock", ["", 0]), entry.get("steps", {})
+    clock = entry.get("clock", ["", 0])
+    steps = entry.get("steps", {})
     return ("1970" <= entry["time"] < "5000"
             and all(type(entry.get(name, 0)) is int for name in ("ledger", "generation", "epoch"))
             and all(_is_seconds(entry.get(name, 0)) for name in _NUMBERS)
@@ -97,18 +98,22 @@ def position(record: Entry) -> Order:
 
 def split(chronicle: List[Dict[str, Any]]) -> Tuple[List[Dict[str, Any]], List[Dict[str, Any]]]:
     """Split a node's own entries where its present ledger begins: versions start again, or the cluster is another."""
-    start, last_version, last_cluster = 0, (0, 0), ""
+    start = 0
+    last_version = (0, 0)
+    last_cluster = ""
     for place, entry in enumerate(chronicle):
         if is_shared(entry) and not entry.get("own"):
             if version(entry) < last_version or last_cluster not in ("", entry.get("cluster", last_cluster)):
                 start = place
-            last_version, last_cluster = version(entry), entry.get("cluster", last_cluster)
+            last_version = version(entry)
+            last_cluster = entry.get("cluster", last_cluster)
     return chronicle[:start], chronicle[start:]
 
 
 def from_chronicle(entries: Iterable[Entry]) -> Iterator[Entry]:
     """Yield the records among a node's own entries. Those of an earlier release get the fields that order them."""
-    newest, order = 0, 0.0
+    newest = 0
+    order = 0.0
     for entry in entries:
         newest = max(newest, entry.get("ledger", 0))
         if "by" not in entry and (entry.get("own") or entry["code"] in ("NO-LEADER", "LEADER-BACK")):

@@ -50,7 +50,9 @@ def incidents(entries: Iterable[Entry], now: float, warnings: bool = False) -> L
 
     `now`: seconds since 1970. `warnings`: add an incident for each warning.
     """
-    story, of_nodes, stopwatch = _Story(), NodeIncidents(), Stopwatch()
+    story = _Story()
+    of_nodes = NodeIncidents()
+    stopwatch = Stopwatch()
     for place, entry in enumerate(entries):
         at = stopwatch.read(entry)
         story.take(place, at, entry)
@@ -65,8 +67,15 @@ class _Group:
     """`away_at`: since when nobody can use it, while that is so."""
 
     def __init__(self, name: str, was: str) -> None:
-        self.name, self.was, self.away_at, self.away_s = name, was, 0.0, 0.0
-        self.state, self.node, self.since, self.why, self.code = SERVES, was, "", "", ""
+        self.name = name
+        self.was = was
+        self.away_at = 0.0
+        self.away_s = 0.0
+        self.state = SERVES
+        self.node = was
+        self.since = ""
+        self.why = ""
+        self.code = ""
         self.late = False
 
     def told(self, now: float) -> Fared:
@@ -84,7 +93,10 @@ class _Group:
             self.away_at = gone_at
         elif not self.over and state in (SERVES, OFF):
             self.away_s += max(at - self.away_at, 0.0)
-        self.state, self.node, self.since, self.why = state, str(entry["node"]), str(entry["time"]), why
+        self.state = state
+        self.node = str(entry["node"])
+        self.since = str(entry["time"])
+        self.why = why
         self.code = str(entry["code"])
         self.was = self.was or str(entry.get("was", ""))                # a group's first start may have come before
         self.late = self.late or bool(entry.get("late"))
@@ -92,9 +104,15 @@ class _Group:
 
 class _Incident:
     def __init__(self, place: int, at: float, entry: Entry, name: str, asked: bool, cause: str) -> None:
-        self.place, self.id, self.asked, self.cause = place, name, asked, cause
-        self.began, self.began_at = str(entry["time"]), at
-        self.ended, self.ended_at, self.active_at = "", at, at
+        self.place = place
+        self.id = name
+        self.asked = asked
+        self.cause = cause
+        self.began = str(entry["time"])
+        self.began_at = at
+        self.ended = ""
+        self.ended_at = at
+        self.active_at = at
         self.groups: Dict[str, _Group] = {}
         self.away: Set[str] = set()
         self.nodes: Dict[str, Lost] = {}
@@ -141,11 +159,14 @@ class _Story:
         self._unled = (_NEVER, _NEVER)                  # from when to when nobody led, the last time
 
     def take(self, place: int, at: float, entry: Entry) -> None:
-        code, node, self._place = str(entry["code"]), str(entry["node"]), place
+        code = str(entry["code"])
+        node = str(entry["node"])
+        self._place = place
         if self._no_quorum is not None and not entry.get("own") and code != "NO-LEADER":
             # If the next version is older than the complaint, the others had a leader, and that node was cut off.
             since, noticed_at = self._no_quorum
-            self._unled, self._no_quorum = (since, at) if at > noticed_at else self._unled, None
+            self._unled = (since, at) if at > noticed_at else self._unled
+            self._no_quorum = None
         if entry.get("group") and code in _STATES:
             self._take_group(str(entry["group"]), at, entry)
         elif code == "LAST-WORDS":
@@ -185,13 +206,17 @@ class _Story:
     def _lose_node(self, node: str, at: float, entry: Entry) -> None:
         if node in self._lost:
             return
-        planned, cause = facts.cause(entry).code in codes.PLANNED, str(entry["text"])
+        planned = facts.cause(entry).code in codes.PLANNED
+        cause = str(entry["text"])
         if at < self._expected_until.pop(node, _NEVER) and not planned:
-            planned, cause = True, f"{node} has left the cluster: its coordinator was ended"
+            planned = True
+            cause = f"{node} has left the cluster: its coordinator was ended"
         said_at, last_words = self._last_words.pop(node, (_NEVER, entry))
         if abs(at - said_at) < TOGETHER_S:
-            planned, cause = False, f"{entry['text']}; its last words: {last_words['text']}"
-        incident, silent_s = self._incident_for(node, at, entry, planned, cause), facts.silent_s(entry)
+            planned = False
+            cause = f"{entry['text']}; its last words: {last_words['text']}"
+        incident = self._incident_for(node, at, entry, planned, cause)
+        silent_s = facts.silent_s(entry)
         incident.nodes[node] = Lost(node, instant(seconds(str(entry["time"])) - silent_s), "")
         self._lost[node] = incident, at - silent_s
         self._add(incident, at, entry)
@@ -214,7 +239,8 @@ class _Story:
     def _find_leader(self, node: str, at: float, entry: Entry) -> None:
         self._expected_until.pop(node, None)            # its coordinator runs again
         if self._no_quorum is not None:
-            self._unled, self._no_quorum = (self._no_quorum[0], at), None
+            self._unled = (self._no_quorum[0], at)
+            self._no_quorum = None
         if self._leaderless is not None:
             self._leaderless.leaderless = ""
             self._add(self._leaderless, at, entry)
@@ -224,11 +250,14 @@ class _Story:
 
     def _take_group(self, name: str, at: float, entry: Entry) -> None:
         cause = facts.cause(entry) if entry["code"] not in facts.CHECKS else codes.NO_CAUSE
-        state, was, why = _state(entry, cause.code), str(entry.get("was", "")), facts.reason(entry)
+        state = _state(entry, cause.code)
+        was = str(entry.get("was", ""))
+        why = facts.reason(entry)
         if cause.code in codes.SHUTDOWNS and was:
             self._expected_until.setdefault(was, at + _LEFT_S)
         if name in self._shut_down:                     # It was off, wherever the ledger had it.
-            was, entry = "", {key: value for key, value in entry.items() if key != "was"}
+            was = ""
+            entry = {key: value for key, value in entry.items() if key != "was"}
             if entry["code"] in ("OFFLINE", "ASSIGNED", "TAKEOVER", "GROUP-ONLINE"):
                 self._shut_down.remove(name)
         planned = self._is_planned(name, cause)
@@ -259,7 +288,8 @@ class _Story:
         group = incident.groups.setdefault(name, _Group(name, str(entry.get("was", ""))))
         gone_at = self._gone_at(name, at, entry)
         if not incident.entries and facts.silent_s(entry):
-            incident.began, incident.began_at = instant(seconds(incident.began) - (at - gone_at)), gone_at
+            incident.began = instant(seconds(incident.began) - (at - gone_at))
+            incident.began_at = gone_at
         group.becomes(state, at, gone_at, entry, why)
         (incident.away.discard if group.over else incident.away.add)(name)
         self._of_group[name] = incident
@@ -333,7 +363,8 @@ class _Story:
     def _blame(incident: _Incident, cause: str) -> None:
         """Planned work has gone wrong, for this reason."""
         if incident.asked:
-            incident.asked, incident.cause = False, cause
+            incident.asked = False
+            incident.cause = cause
 
 
 def _state(entry: Entry, cause: str) -> str:

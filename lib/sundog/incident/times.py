@@ -41,7 +41,8 @@ class Stopwatch:
         if "clock" in entry:
             clock, shown = entry["clock"]
             at = shown + self._offsets.setdefault(clock, at - shown)
-        self._last_at, self._last_wall = at, wall
+        self._last_at = at
+        self._last_wall = wall
         return at
 
     def now(self, wall: float, reading: Optional[Reading]) -> float:

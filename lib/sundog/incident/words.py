@@ -26,7 +26,8 @@ from sundog.incident.times import seconds
 
 #: What an alert can be asked for.
 MOVED, AWAY, WELL, HOST_LOST, NO_HOST, WARNING = KINDS = ("moved", "down", "well", "host-lost", "no-host", "warning")
-_NAMED, _LINES = 4, 40
+_NAMED = 4
+_LINES = 40
 _HOW = {STARTING: "starts on {node}", STOPPING: "stops on {node}", DOWN: "is down",
         NOWHERE: "is down: no host can run it", WAITS: "is down until {node} is known to be off",
         BLOCKED: "does not stop on {node}", ILL: "is ill on {node}", OFF: "is off, as was asked"}
@@ -92,7 +93,8 @@ def _first_failure(incident: Incident) -> List[str]:
     """Name the first monitor or resource that has failed, else a group that has left its node for a failure."""
     places = {one.group: one.node for one in incident.groups}
     for entry in incident.entries:
-        failure, group = _failure(entry), entry.get("group")
+        failure = _failure(entry)
+        group = entry.get("group")
         if failure is None:
             continue
         if failure.monitor or failure.resource:

@@ -8,7 +8,8 @@ from sundog.errors import ConfigProblem
 from sundog.joining.words import WORDS
 
 COUNT = 6
-_WORD_BITS, _CHECK_BITS = 11, 6
+_WORD_BITS = 11
+_CHECK_BITS = 6
 _KNOWN_BY = 4                           # letters
 
 

@@ -17,7 +17,9 @@ from sundog.link.tcp.certificate import Certificate
 VERSION = 1
 _PROVEN_WITHIN_S = 30.0                 # a slow processor has 600,000 rounds to go
 _WRONG_COSTS_S = 1.0
-_MOST, _MOST_OF_ONE = 64, 4             # connections that have proven nothing: all, and those of one address
+# connections that have proven nothing: all, and those of one address
+_MOST = 64
+_MOST_OF_ONE = 4
 
 #: Called on a thread of its own with the line to a guest who has the code, and the guest's address.
 Welcome = Callable[[Line, str], None]
@@ -29,7 +31,9 @@ class PortInUse(SundogError):
 
 class Door:
     def __init__(self, code: str, certificate: Certificate, welcome: Welcome, tell: Callable[[str], None]) -> None:
-        self.certificate, self.welcome, self.tell = certificate, welcome, tell
+        self.certificate = certificate
+        self.welcome = welcome
+        self.tell = tell
         self.salt = proof.fresh()
         self.key = proof.stretched(code, self.salt)
         self._listening: List[socket.socket] = []
@@ -104,7 +108,8 @@ class Door:
         nonce = proof.fresh()
         line.say(sundog=VERSION, salt=self.salt.hex(), nonce=nonce.hex())
         said = line.hear(_PROVEN_WITHIN_S, SHORT)
-        theirs, given = unhexed(said.get("nonce")), unhexed(said.get("proof"))
+        theirs = unhexed(said.get("nonce"))
+        given = unhexed(said.get("proof"))
         seen = (self.certificate.der, self.salt, nonce + theirs)
         if proof.holds(given, self.key, proof.GUEST, *seen):
             line.say(ok=True, proof=proof.proof(self.key, proof.HOST, *seen).hex())

@@ -20,7 +20,9 @@ from sundog.solaris.host import Host
 
 class Home:
     def __init__(self, coordinator: Coordinator, places: Places, host: Host) -> None:
-        self.coordinator, self.places, self.host = coordinator, places, host
+        self.coordinator = coordinator
+        self.places = places
+        self.host = host
 
     def cluster(self) -> Cluster:
         """As it is now. Raises ConfigError, SundogError."""
@@ -34,7 +36,8 @@ class Home:
         return found
 
     def living(self) -> Living:
-        status, hostid = self.coordinator.running(), self.host.hostid()
+        status = self.coordinator.running()
+        hostid = self.host.hostid()
         if status is None:
             return Living({own_name()}, {own_name(): hostid})
         nodes = status["nodes"]

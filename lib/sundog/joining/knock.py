@@ -44,8 +44,10 @@ def _prove(line: Line, host: str, code: str) -> None:
     if asked.get("sundog") != VERSION or certificate is None:
         raise NotLetIn(f"{host} has another version of Sundog, which lets hosts join in another way",
                        "install the same version on both hosts")
-    salt, nonce = unhexed(asked.get("salt")), proof.fresh()
-    key, seen = proof.stretched(code, salt), (certificate, salt, unhexed(asked.get("nonce")) + nonce)
+    salt = unhexed(asked.get("salt"))
+    nonce = proof.fresh()
+    key = proof.stretched(code, salt)
+    seen = (certificate, salt, unhexed(asked.get("nonce")) + nonce)
     line.say(nonce=nonce.hex(), proof=proof.proof(key, proof.GUEST, *seen).hex())
     answer = line.hear(_ANSWERS_WITHIN_S, SHORT)
     if answer.get("ok") is not True:

@@ -19,9 +19,11 @@ class Meeting:
     """A point that `hosts` threads reach. `then` is called once, when the last has; what it raises, all hear."""
 
     def __init__(self, hosts: int, then: Callable[[], None]) -> None:
-        self._hosts, self._then = hosts, then
+        self._hosts = hosts
+        self._then = then
         self._changed = threading.Condition()
-        self._here, self._round = 0, 0
+        self._here = 0
+        self._round = 0
         self._ends: Dict[int, Optional[SundogError]] = {}
 
     @property
@@ -65,5 +67,6 @@ class Meeting:
 
     def _end(self, end: Optional[SundogError]) -> None:
         self._ends[self._round] = end
-        self._round, self._here = self._round + 1, 0
+        self._round = self._round + 1
+        self._here = 0
         self._changed.notify_all()

@@ -8,7 +8,9 @@ import secrets
 
 ROUNDS = 600_000                        # OWASP's figure for PBKDF2-HMAC-SHA256
 SIZE = 32                               # bytes of a salt, a nonce, a proof
-GUEST, HOST = b"guest", b"host!"        # of one length
+# of one length
+GUEST = b"guest"
+HOST = b"host!"
 
 
 def fresh() -> bytes:

@@ -24,7 +24,9 @@ class Reception:
     """`welcome` is for door.Door. `joined` are those who have, once `over` is set."""
 
     def __init__(self, home: Home, tell: Callable[[str], None], hosts: int = 1) -> None:
-        self.home, self.tell, self.hosts = home, tell, hosts
+        self.home = home
+        self.tell = tell
+        self.hosts = hosts
         self.joined: List[Guest] = []
         self.over = threading.Event()
         self._talking = threading.BoundedSemaphore(hosts)

@@ -15,7 +15,8 @@ class ReplacingHome(Home):
     def __init__(self, coordinator: Coordinator, places: Places, host: Host, node: str,
                  revoke: Callable[[], int]) -> None:
         super().__init__(coordinator, places, host)
-        self.node, self._revoke = node, revoke
+        self.node = node
+        self._revoke = revoke
         self.version: Optional[int] = None
 
     def with_guests(self, guests: Sequence[Guest]) -> Tuple[Cluster, Cluster]:

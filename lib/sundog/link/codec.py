@@ -34,7 +34,8 @@ ROOM = 1050
 _LONG = 32 << 10
 _REMEMBERED = 4                         # ledgers
 _ENTRIES = 2048                         # of groups, remembered: from one ledger to the next nearly all stay the same
-_PLAIN, _PACKED = b"j", b"z"
+_PLAIN = b"j"
+_PACKED = b"z"
 _WITH_CAUSES = (GroupEntry, Failure, frames.GroupReport)
 _BODIES: Dict[str, type] = {kind.__name__: kind for kind in typing.get_args(frames.Body)}
 
@@ -213,7 +214,8 @@ def _parse(packed: bytes) -> Any:
 
 
 def _text(packed: bytes) -> bytes:
-    form, rest = packed[:1], packed[1:]
+    form = packed[:1]
+    rest = packed[1:]
     if form == _PLAIN:
         return rest
     if form != _PACKED:
@@ -242,7 +244,8 @@ def decoder(kind: Any) -> Decode:
         return _once_for_each(_spelled, _dataclass(kind))
     if is_dataclass(kind):
         return _dataclass(kind)
-    origin, args = typing.get_origin(kind), typing.get_args(kind)
+    origin = typing.get_origin(kind)
+    args = typing.get_args(kind)
     if origin is typing.Union and len(args) == 2 and type(None) in args:
         return _optional(decoder(next(arg for arg in args if arg is not type(None))))
     if origin is tuple:

@@ -51,9 +51,12 @@ class Session:
     def __init__(self, holder: ZooKeeperHolder, server: str, within_s: float, patience_s: float) -> None:
         from kazoo.client import KazooClient
         from kazoo.handlers.threading import SequentialThreadingHandler
-        self.server, self.patience_s = server, patience_s
+        self.server = server
+        self.patience_s = patience_s
         self.until = time.monotonic() + patience_s
-        self.news, self.failed, self.refused = threading.Event(), "", False
+        self.news = threading.Event()
+        self.failed = ""
+        self.refused = False
         self._tls = tls_of(holder)
         handler = SequentialThreadingHandler()
         handler.create_connection = self._dial
@@ -93,11 +96,14 @@ class Ensemble:
 
     def __init__(self, holder: ZooKeeperHolder, within_s: float) -> None:
         logging.getLogger("kazoo").addHandler(logging.NullHandler())
-        self.holder, self.within_s = holder, within_s
+        self.holder = holder
+        self.within_s = within_s
         self.session: Optional[Session] = None
         self._turn = random.randrange(len(holder.servers))          # not all nodes ask the same server
         self._in_vain = 0                                           # servers since one has answered
-        self._rests_until, self._said = 0.0, ""                     # after a round of refusals; the last of them
+        # after a round of refusals; the last of them
+        self._rests_until = 0.0
+        self._said = ""
 
     def client(self, end: float) -> Any:
         """A client with a session. Raises KazooTimeoutError when there is none by the instant `end`, and
@@ -139,6 +145,7 @@ class Ensemble:
             self._rests_until = time.monotonic() + _REST_S
 
     def close(self) -> None:
-        session, self.session = self.session, None
+        session = self.session
+        self.session = None
         if session is not None:
             session.end()

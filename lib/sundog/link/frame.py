@@ -55,7 +55,8 @@ def mac(key: bytes, text: bytes) -> bytes:
 
 def seal(frame: Frame, cluster: bytes, key: bytes) -> bytes:
     """The datagram for `frame`."""
-    sender, boot_id = frame.sender.encode(), frame.boot_id.encode()
+    sender = frame.sender.encode()
+    boot_id = frame.boot_id.encode()
     head = _HEAD.pack(MAGIC, VERSION, cluster, frame.incarnation, frame.session, frame.echo, frame.seq,
                       len(sender), len(boot_id))
     text = head + sender + boot_id + frame.packed

@@ -16,7 +16,10 @@ WINDOW = 4096
 _FORGET_S = 5.0
 _MOST_RUNS = 4
 
-FIRST, NEW, AGAIN, GREET = "first", "new", "again", "greet"
+FIRST = "first"
+NEW = "new"
+AGAIN = "again"
+GREET = "greet"
 
 
 @dataclass

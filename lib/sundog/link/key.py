@@ -36,7 +36,8 @@ def _make_key(path: str) -> str:
 
 def parse_key(text: bytes, path: str) -> Key:
     """The key in the text of the key file `path`. Raises ConfigProblem."""
-    lines, make = text.split(), _make_key(path)
+    lines = text.split()
+    make = _make_key(path)
     if len(lines) > 2:
         raise ConfigProblem(f"key file {path}: {len(lines)} keys", "there are two at most, while the key changes")
     keys = [_key(path, line, make) for line in lines or [b""]]

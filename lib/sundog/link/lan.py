@@ -52,9 +52,13 @@ class Lan:
 
     def __init__(self, loop: asyncio.AbstractEventLoop, cluster: Cluster, name: str, boot: Tuple[str, int], key: bytes,
                  deliver: Deliver, tell: Tell) -> None:
-        self.loop, self.cluster, self.name, self.key = loop, cluster, name, key
+        self.loop = loop
+        self.cluster = cluster
+        self.name = name
+        self.key = key
         self.boot_id, self.incarnation = boot
-        self.deliver, self.tell = deliver, tell
+        self.deliver = deliver
+        self.tell = tell
         self.ids = ClusterIds(cluster)
         self.gate = Gate(os.urandom(8))
         self.last_words: Callable[[str, bytes], None] = lambda sender, packed: None
@@ -88,7 +92,9 @@ class Lan:
 
     def follow(self, cluster: Cluster) -> None:
         """Another configuration is in force: links and nodes that stay as they were are not disturbed."""
-        old, known, self.cluster = self.cluster, self._peers, cluster
+        old = self.cluster
+        known = self._peers
+        self.cluster = cluster
         self.ids.follow(cluster)
         for name in [name for name in self._lines if cluster.links.get(name) != old.links[name]]:
             self._lines.pop(name).close()

@@ -4,7 +4,10 @@ The leader of 32 nodes gets some 370 datagrams a second at L = 2 s. To be woken 
 say. Three looks in a beat do when they come at the right time: soon after a write to the vote holders, which answer at
 once; just before the node beats, so that what came until then counts in that beat; and one between.
 """
-_SOON, _BEFORE, _PAUSE = 0.06, 0.025, 0.5       # of a beat
+# of a beat
+_SOON = 0.06
+_BEFORE = 0.025
+_PAUSE = 0.5
 _MANY = 14                              # wake-ups in a beat: from here on looking is cheaper
 _FEW = 10                               # datagrams in a beat: so few, or less, cost less when they wake us
 #: A longer beat counts as this: fewer looks would save next to nothing, and each change of the ledger waits for two.
@@ -41,10 +44,13 @@ class Pace:
     def woken(self, now: float) -> bool:
         """A datagram has woken us; says whether to look from now on."""
         if now > self._since + self._beat_s:
-            self._since, self._count = now, 0
+            self._since = now
+            self._count = 0
         self._count += 1
         if self._count >= _MANY:
-            self.polls, self._since, self._count = True, now, 0
+            self.polls = True
+            self._since = now
+            self._count = 0
         return self.polls
 
     def looked(self, now: float, found: int) -> bool:
@@ -53,5 +59,6 @@ class Pace:
         beats = (now - self._since) / self._beat_s
         if beats >= 2:
             self.polls = self._count > _FEW * beats
-            self._since, self._count = now, 0
+            self._since = now
+            self._count = 0
         return self.polls

@@ -4,7 +4,8 @@ import ssl
 
 #: OpenSSL's numbers, for a Python that has no names for them. A certificate of the file is trusted though its issuer is
 #: not there, and whatever the date: a failover must not fail for one that has expired, or for a clock.
-_PARTIAL_CHAIN, _NO_CHECK_TIME = 0x80000, 0x200000
+_PARTIAL_CHAIN = 0x80000
+_NO_CHECK_TIME = 0x200000
 _LEGACY_SERVER_CONNECT = 0x4
 
 

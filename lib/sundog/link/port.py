@@ -21,7 +21,8 @@ def opened(device: str, speed: int) -> int:
         modes = termios.tcgetattr(fd)
         special = modes[6]
         # With 0 a reader without data would be told what one is told whose line was hung up.
-        special[termios.VMIN], special[termios.VTIME] = 1, 0
+        special[termios.VMIN] = 1
+        special[termios.VTIME] = 0
         control = termios.CS8 | termios.CREAD | termios.CLOCAL
         termios.tcsetattr(fd, termios.TCSANOW, [0, 0, control, 0, baud, baud, special])
         termios.tcflush(fd, termios.TCIOFLUSH)

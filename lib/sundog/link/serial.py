@@ -21,7 +21,8 @@ from sundog.link import port
 PIECE = 400
 #: The largest message that a line carries: some seconds of it.
 LARGEST = 32_000
-_ESCAPE, _FLIP = 0x7D, 0x20
+_ESCAPE = 0x7D
+_FLIP = 0x20
 _HEAD = struct.Struct(">HBB")           # datagram number, index, count
 _CRC = struct.Struct(">I")
 _LONGEST_PACKET = 2 * (_HEAD.size + PIECE + _CRC.size)
@@ -164,8 +165,14 @@ class SerialLine:
     def __init__(self, loop: asyncio.AbstractEventLoop, name: str, device: str, speed: int,
                  deliver: Callable[[bytes], None], opened: Callable[[], None], tell: Tell,
                  unsent: "Counter[str]") -> None:
-        self.loop, self.name, self.device, self.speed = loop, name, device, speed
-        self.deliver, self.opened, self.tell, self.unsent = deliver, opened, tell, unsent
+        self.loop = loop
+        self.name = name
+        self.device = device
+        self.speed = speed
+        self.deliver = deliver
+        self.opened = opened
+        self.tell = tell
+        self.unsent = unsent
         self.receiver = Receiver()
         self._port: Optional[int] = None                # a descriptor
         self._outbox = Outbox()
@@ -195,7 +202,8 @@ class SerialLine:
         self._shut()
 
     def _shut(self) -> None:
-        fd, self._port = self._port, None
+        fd = self._port
+        self._port = None
         if fd is None:
             return
         self.loop.remove_reader(fd)

@@ -31,8 +31,13 @@ class Witness(Passive):
 
     def __init__(self, address: str, port: int, cluster: str, name: str, key: bytes, within_s: float,
                  holder: str = "") -> None:
-        self.address, self.port, self.cluster, self.name, self.key = address, port, cluster, name, key
-        self.within_s, self.holder = within_s, holder
+        self.address = address
+        self.port = port
+        self.cluster = cluster
+        self.name = name
+        self.key = key
+        self.within_s = within_s
+        self.holder = holder
         self._sealing = b""                             # of the blocks; b"": they are not sealed
         self.where = f"witness {address} port {port}"
         self._sock: Optional[socket.socket] = None
@@ -83,7 +88,8 @@ class Witness(Passive):
 
     def close(self) -> None:
         if self._sock is not None:
-            sock, self._sock = self._sock, None
+            sock = self._sock
+            self._sock = None
             sock.close()
 
     # ---- the answer
@@ -93,7 +99,8 @@ class Witness(Passive):
             raise HolderRefused(f"{self.where} has gone back: it has write {kept.number}, and had {self._reached}",
                                 f"an older copy of its files was put back: stop the witness, remove the folder of "
                                 f"{self.cluster} in its directory, start it: it comes back with a new life")
-        self.life, self._reached = kept.life, kept.number
+        self.life = kept.life
+        self._reached = kept.number
         return tuple(self._block(name, raw) for name, raw in kept.blocks.items())
 
     def _sealed(self, text: bytes) -> bytes:

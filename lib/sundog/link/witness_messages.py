@@ -50,7 +50,8 @@ def answered(text: bytes) -> Kept:
     """Raises NotProven for what is no whole answer."""
     try:
         life, number, count = _ANSWER.unpack_from(text)
-        at, blocks = _ANSWER.size, {}
+        at = _ANSWER.size
+        blocks = {}
         for _ in range(count):
             size, length = _BLOCK.unpack_from(text, at)
             at += _BLOCK.size

@@ -62,7 +62,10 @@ class ZooKeeper(Passive):
     def __init__(self, holder: ZooKeeperHolder, cluster: str, key: bytes, within_s: float, anew: bool = True) -> None:
         require_client(holder)
         self.anew = anew
-        self.holder, self.cluster, self.key, self.within_s = holder, cluster, key, within_s
+        self.holder = holder
+        self.cluster = cluster
+        self.key = key
+        self.within_s = within_s
         self.where = f"ZooKeeper {', '.join(holder.servers)}"
         self._ensemble = Ensemble(holder, within_s)
         self._blocks_at = holder.path + "/blocks"
@@ -121,7 +124,8 @@ class ZooKeeper(Passive):
     def _connect(self, end: float) -> None:
         client = self._ensemble.client(end)
         if client is not self._client:
-            self._client, self._known = client, False
+            self._client = client
+            self._known = False
         if not self._known:
             self._must_be_ours(end)
             self._known = True
@@ -182,7 +186,8 @@ class ZooKeeper(Passive):
         life = f"{stat.czxid:016x}"
         if (stat.version, life) != (self._version, self.life):
             self._blocks = {block.writer: block for block in self._opened(raw).blocks}
-            self._version, self.life = stat.version, life
+            self._version = stat.version
+            self.life = life
 
     def _write(self, block: Block, end: float) -> None:
         blocks = trimmed({**self._blocks, block.writer: block})
@@ -191,7 +196,8 @@ class ZooKeeper(Passive):
             self._version = None
             raise HolderRefused(f"{self.where}: {self._blocks_at} was removed and made anew",
                                 "it has another life now; see 'sundog log'")
-        self._blocks, self._version = blocks, stat.version
+        self._blocks = blocks
+        self._version = stat.version
 
     def _sealed(self, blocks: Dict[str, Block]) -> bytes:
         text = pack(Slots(tuple(blocks.values())))
@@ -201,7 +207,8 @@ class ZooKeeper(Passive):
         return self._mac(text, self.key) + text
 
     def _opened(self, raw: bytes) -> Slots:
-        mac, text = raw[:_MAC], raw[_MAC:]
+        mac = raw[:_MAC]
+        text = raw[_MAC:]
         if not any(hmac.compare_digest(self._mac(text, one), mac) for one in accepted(self.key)):
             raise HolderRefused(f"{self.where}: {self._blocks_at} was written with another key",
                                 "put the same key file on every node; see who else may write there")

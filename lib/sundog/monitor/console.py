@@ -15,10 +15,13 @@ from sundog.solaris.run import spawn
 TITLE = "login prompt of a zone"
 EXAMPLE = "{type: console, zone: web1}"
 NEEDS = ("pexpect",)
-EVERY_S, WITHIN_S, START_WAIT_S = 60.0, 10.0, 300.0
+EVERY_S = 60.0
+WITHIN_S = 10.0
+START_WAIT_S = 300.0
 #: Control-U first: a command that somebody has left half typed must not be run.
 KNOCK = b"\x15\r"
-SULOGIN, SHELL = rb"for system maintenance", rb"[#$%>] $"
+SULOGIN = rb"for system maintenance"
+SHELL = rb"[#$%>] $"
 MOST_BYTES = 1 << 16
 AGAIN_S = 2.0
 #: zlogin makes its terminal raw just after it has said that it is connected.
@@ -66,7 +69,8 @@ def _start_zlogin(zone: str) -> Tuple[int, int]:
 
 def _prompt(p: Params, call: Call, console: Any) -> str:
     import pexpect
-    where, heard = f"the console of {call.zone}", b""
+    where = f"the console of {call.zone}"
+    heard = b""
     console.send(KNOCK)
     while len(heard) < MOST_BYTES:
         # The terminal driver echoes the knock even when no process of the zone runs.

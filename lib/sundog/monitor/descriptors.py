@@ -9,7 +9,8 @@ from sundog.monitor.parts.words import Count
 
 TITLE = "open file descriptors"
 EXAMPLE = "{type: descriptors, name: java, warn: 50000, bad: 65000}"
-EVERY_S, WITHIN_S = 60.0, 20.0
+EVERY_S = 60.0
+WITHIN_S = 20.0
 
 
 class Params(NamedTuple):

@@ -7,7 +7,8 @@ from sundog.monitor.parts.talk import Call
 
 TITLE = "disk read and write"
 EXAMPLE = "{type: disk, read: /dev/rdsk/c0t1d0s0, write: /data, slow: 500ms}"
-WITHIN_S, RESTARTS = 20.0, 0
+WITHIN_S = 20.0
+RESTARTS = 0
 
 
 class Params(NamedTuple):

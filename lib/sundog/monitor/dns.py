@@ -9,8 +9,12 @@ from sundog.monitor.parts.words import Host, Port
 
 TITLE = "name server (DNS)"
 EXAMPLE = "{type: dns, host: 10.0.0.100, name: www.example.com, expect: 10.0.0.80}"
-_A, _NS, _AAAA = 1, 2, 28
-_HEAD, _TRUNCATED, _AUTHORITATIVE = 12, 0x02, 0x04
+_A = 1
+_NS = 2
+_AAAA = 28
+_HEAD = 12
+_TRUNCATED = 0x02
+_AUTHORITATIVE = 0x04
 #: Response codes (RFC 1035, 4.1.1). An authoritative server refuses a question about a zone that it does not have.
 _FORMAT_ERROR = 1
 _MISSING = {3: "it has no such name", 5: "it does not have the zone, or refuses to answer this host"}

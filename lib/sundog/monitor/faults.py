@@ -9,7 +9,9 @@ from sundog.monitor.parts.verdicts import NotServed
 
 TITLE = "faults that FMA has diagnosed"
 EXAMPLE = "{type: faults, bad: critical, ignore: [SENSOR]}"
-EVERY_S, WITHIN_S, RESTARTS = 60.0, 30.0, 0
+EVERY_S = 60.0
+WITHIN_S = 30.0
+RESTARTS = 0
 FMADM = "/usr/sbin/fmadm"
 #: After the time, whose form depends on its age: EVENT-ID MSG-ID SEVERITY.
 ROW = re.compile(r"\b[0-9a-f]{8}-[0-9a-f-]{27} +(\S+) +(\w+)")

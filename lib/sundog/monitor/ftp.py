@@ -37,6 +37,7 @@ def ask(p: Params, call: Call) -> str:
         entered = b"2" if p.directory is None else asked(talk, FTP, f"CWD {p.directory}", b"2", b"5")
         bye(talk, FTP)
     if entered.startswith(b"5"):
-        what, remedy = f"{p.directory} cannot be entered: {shown(entered)}", "correct directory and user"
+        what = f"{p.directory} cannot be entered: {shown(entered)}"
+        remedy = "correct directory and user"
         raise Missing(what, remedy) if entered.startswith(b"550") else NotTold(what, remedy, tells=True)
     return f"it lets {p.user} in" if p.user else "it greets"

@@ -50,7 +50,8 @@ def host_headers(p: Params) -> List[str]:
 
 def judge_page(p: Params, call: Call, page: Page, host_header: str) -> str:
     """Return what to show of a good page. Raises NotServed or NotTold."""
-    status, said = page.status, page.said
+    status = page.status
+    said = page.said
     expects_success = int(p.status or 200) < 400
     if status in MISDIRECTED and expects_success:
         raise NotTold(f"it answers {said}", "correct url (http or https) and name", tells=True)

@@ -8,7 +8,8 @@ from sundog.monitor.parts.verdicts import Missing, NotServed
 
 TITLE = "IPMP group"
 EXAMPLE = "{type: ipmp, interface: ipmp0}"
-RESTARTS, COMPARED = 0, True
+RESTARTS = 0
+COMPARED = True
 IPMPSTAT = "/usr/sbin/ipmpstat"
 
 

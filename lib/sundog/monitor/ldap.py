@@ -11,8 +11,14 @@ from sundog.monitor.parts.words import Certificate, Host, Port, Secret, Tls
 TITLE = "directory (LDAP)"
 EXAMPLE = "{type: ldap, host: 10.0.0.100, entry: 'dc=example,dc=com'}"
 NEWER_KEYS = ("tls: starttls",)
-_BIND, _BOUND, _SEARCH, _FOUND, _UNBIND = 0x60, 0x61, 0x63, 0x65, 0x42
-_EXTENDED, _EXTENDED_DONE, _START_TLS = 0x77, 0x78, b"1.3.6.1.4.1.1466.20037"
+_BIND = 0x60
+_BOUND = 0x61
+_SEARCH = 0x63
+_FOUND = 0x65
+_UNBIND = 0x42
+_EXTENDED = 0x77
+_EXTENDED_DONE = 0x78
+_START_TLS = b"1.3.6.1.4.1.1466.20037"
 #: Result codes: what may pass; what a login or the configuration is to blame for.
 _BUSY = {3: "no time", 11: "too much", 51: "busy"}
 _OURS = {32: "no such entry", 34: "no name of an entry", 48: "no login without a password",

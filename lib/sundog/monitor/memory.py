@@ -8,7 +8,8 @@ from sundog.monitor.parts.talk import Call
 TITLE = "physical memory"
 EXAMPLE = "{type: memory, warn: 90%}"
 EVERY_S = 60.0
-PAGES, ARC = "unix:0:system_pages", "zfs:0:arcstats"
+PAGES = "unix:0:system_pages"
+ARC = "zfs:0:arcstats"
 
 
 class Params(NamedTuple):

@@ -104,7 +104,8 @@ class MySQL(Direct):
         connection = Connection(user=self.p.user, password=password.encode(), host=self.p.host, ssl_disabled=True,
                                 database=self.p.database, defer_connect=True, autocommit=True)
         if self._tries_tls:
-            connection.ssl, connection.ctx = True, Encrypts(self.p)
+            connection.ssl = True
+            connection.ctx = Encrypts(self.p)
         connection.connect(talk)
         if self.p.certificate is not None and not connection.server_capabilities & CLIENT.SSL:
             talk.call.warn("it speaks no TLS, so the monitor has logged in without")

@@ -16,18 +16,36 @@ TITLE = "file server (NFS)"
 EXAMPLE = "{type: nfs, host: 10.0.0.100, share: /export/home}"
 NEWER_KEYS = ("lock_manager",)
 #: GETPORT of the port mapper and GETADDR of rpcbind have the same number.
-_FIND, _PORTS_AT, _OF_PORTS, _TCP, _NFS = 3, 111, 100000, 6, 100003
+_FIND = 3
+_PORTS_AT = 111
+_OF_PORTS = 100000
+_TCP = 6
+_NFS = 100003
 #: The daemons that NFSv3 has besides nfsd: program and version.
 _DAEMONS = {"mountd": (100005, 3), "lockd": (100021, 4), "statd": (100024, 1)}
-_MOUNT, _UNMOUNT, _EXPORT = 1, 3, 5
-_MKDIR3, _RMDIR3, _READDIR3 = 9, 13, 16
-_COMPOUND, _CREATE4, _LOOKUP4, _PUTROOTFH4, _READDIR4, _REMOVE4, _DIRECTORY4 = 1, 6, 15, 24, 26, 28, 2
+_MOUNT = 1
+_UNMOUNT = 3
+_EXPORT = 5
+_MKDIR3 = 9
+_RMDIR3 = 13
+_READDIR3 = 16
+_COMPOUND = 1
+_CREATE4 = 6
+_LOOKUP4 = 15
+_PUTROOTFH4 = 24
+_READDIR4 = 26
+_REMOVE4 = 28
+_DIRECTORY4 = 2
 #: Cookie and verifier of a directory's beginning, and how much of it is read.
-_FROM_START, _LISTED_BYTES = bytes(16), 4096
+_FROM_START = bytes(16)
+_LISTED_BYTES = 4096
 #: A new directory is on disk before the server answers, and needs no open state that the server would have to keep.
 _WRITTEN = opaque(b".sundog-monitor")
 #: Status codes, which both versions and mountd share.
-_ABSENT, _DENIED, _EXISTS, _NOT_DIRECTORY = 2, 13, 17, 20
+_ABSENT = 2
+_DENIED = 13
+_EXISTS = 17
+_NOT_DIRECTORY = 20
 _FAILS = {5: "I/O error", 6: "no such device", 19: "no such device", 70: "stale file handle", 10006: "server fault"}
 _PASSES = {10008: "it is busy", 10013: "it is in its grace period", 10018: "it is out of resources"}
 _REFUSES = {1: "not permitted", 2: "no such share", 13: "permission denied", 20: "not a directory", 28: "no space left",
@@ -153,7 +171,8 @@ def use_version4(p: Params, call: Call, share: str) -> str:
 
     def status(operation: bytes) -> int:
         return operate(p, call, _COMPOUND, opaque(b"") + packed(0, len(path) + 1) + b"".join(path) + operation).word()
-    only_type, only_mode = packed(1, 2), packed(2, 0, 2) + opaque(packed(0o700))
+    only_type = packed(1, 2)
+    only_mode = packed(2, 0, 2) + opaque(packed(0o700))
     check(status(packed(_READDIR4) + _FROM_START + packed(_LISTED_BYTES, _LISTED_BYTES) + only_type),
           f"{share} cannot be read")
     return write(p, call, lambda: status(packed(_CREATE4, _DIRECTORY4) + _WRITTEN + only_mode),

@@ -7,7 +7,8 @@ from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold
 
 TITLE = "network link"
 EXAMPLE = "{type: nic, link: net1}"
-RESTARTS, COMPARED = 0, True
+RESTARTS = 0
+COMPARED = True
 DLADM = "/usr/sbin/dladm"
 #: How versions of dladm say that there is no such link.
 NO_LINK = ("object not found", "does not exist")

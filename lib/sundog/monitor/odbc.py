@@ -129,7 +129,8 @@ class Driver:
     def __init__(self, p: Params) -> None:
         import pyodbc
         pyodbc.pooling = False          # a pooled connection is no new login
-        self._p, self._pyodbc = p, pyodbc
+        self._p = p
+        self._pyodbc = pyodbc
 
     def connect(self, host: str, port: int, password: str) -> Any:
         source = self._p.source.replace("@HOST@", host).replace("@PORT@", str(port)).rstrip("; ")
@@ -144,7 +145,8 @@ class Driver:
         whole_s = max(1, int(within_s))
         with suppress(self._pyodbc.Error):                      # not every driver has this limit
             connection.timeout = whole_s
-        cursor, limits = connection.cursor(), dialect_of(self.product(connection)).limits
+        cursor = connection.cursor()
+        limits = dialect_of(self.product(connection)).limits
         if limits:
             cursor.execute(limits.format(s=whole_s, ms=int(within_s * 1000)))
         cursor.execute(statement)

@@ -93,7 +93,8 @@ class Driver:
 
     def __init__(self, p: Params) -> None:
         import oracledb
-        self._p, self._oracledb = p, oracledb
+        self._p = p
+        self._oracledb = oracledb
 
     def connect(self, host: str, port: int, password: str) -> Any:
         mode = getattr(self._oracledb, f"AUTH_MODE_{(self._p.role or 'default').upper()}")

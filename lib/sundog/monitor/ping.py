@@ -11,7 +11,8 @@ from sundog.text import clean
 
 TITLE = "ping targets"
 EXAMPLE = "{type: ping, targets: [10.0.0.253, 10.0.0.254]}"
-RESTARTS, COMPARED = 0, True
+RESTARTS = 0
+COMPARED = True
 PING = "/usr/sbin/ping"
 
 

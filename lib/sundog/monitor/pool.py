@@ -11,8 +11,11 @@ from sundog.monitor.parts.verdicts import NotServed
 
 TITLE = "health and filling of a pool"
 EXAMPLE = "{type: pool, pool: data, warn: 80%, forecast: 7d}"
-EVERY_S, WITHIN_S, RESTARTS = 60.0, 30.0, 0
-ZFS, ZPOOL = "/usr/sbin/zfs", "/usr/sbin/zpool"
+EVERY_S = 60.0
+WITHIN_S = 30.0
+RESTARTS = 0
+ZFS = "/usr/sbin/zfs"
+ZPOOL = "/usr/sbin/zpool"
 #: A row of the device tree: NAME STATE READ WRITE CKSUM. Large counts are abbreviated: 1.2K.
 DEVICE = re.compile(r"^\s+(\S+) +([A-Z]+) +(\d\S*) +(\d\S*) +(\d\S*)", re.MULTILINE)
 #: illumos shows a suspended pool as ONLINE, with one of these messages.
@@ -33,7 +36,8 @@ def ask(p: Params, call: Call) -> str:
         used, available = map(int, text.split())
     except ValueError:
         raise unreadable("zfs get", text) from None
-    now, full = time.time(), percent(used, used + available)
+    now = time.time()
+    full = percent(used, used + available)
     left_s = forecast.seconds_left(forecast.sampled(p.pool, now, used), available)
     if left_s is not None and left_s <= p.forecast.seconds:
         call.warn(f"pool {p.pool} is full {forecast.day(now, now + left_s)} if it keeps growing at this rate")

@@ -126,7 +126,8 @@ class PostgreSQL(Direct):
         if not isinstance(fields, dict) or "C" not in fields:
             return NotTold(f"the PostgreSQL driver fails: {quoted(str(error))}", "try the same login with psql, or use "
                            "type odbc", tells=True)
-        state, message = fields["C"][:5], fields.get("M", "")
+        state = fields["C"][:5]
+        message = fields.get("M", "")
         causes = [cause for cause, pattern in POOLER_CAUSES.items() if state == "08P01" and re.search(pattern, message)]
         causes += [cause for cause, states in CAUSES.items() if state.startswith(states)]
         return Refused(causes[0] if causes else Cause.FAILURE, state, message)

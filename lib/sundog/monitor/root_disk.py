@@ -11,8 +11,12 @@ from sundog.monitor.parts.verdicts import NotServed, NotTold
 
 TITLE = "root disk"
 EXAMPLE = "{type: root-disk, slow: 2s}"
-EVERY_S, WITHIN_S, RESTARTS = 60.0, 20.0, 0
-ZFS, ZPOOL, DF = "/usr/sbin/zfs", "/usr/sbin/zpool", "/usr/bin/df"
+EVERY_S = 60.0
+WITHIN_S = 20.0
+RESTARTS = 0
+ZFS = "/usr/sbin/zfs"
+ZPOOL = "/usr/sbin/zpool"
+DF = "/usr/bin/df"
 #: Only root can write there, and every zone has it.
 WRITTEN = "/var"
 DISK = re.compile(r"^\t +(?:/dev/r?dsk/)?(c\d+(?:t[0-9A-Fa-f]+)?d\d+)([sp]\d+)?\s", re.MULTILINE)

@@ -8,7 +8,8 @@ from sundog.monitor.parts.verdicts import NotServed, NotTold
 
 TITLE = "services of SMF"
 EXAMPLE = "{type: services, zone: web1}"
-SVCS, OWN = "/usr/bin/svcs", "svc:/system/sundog"
+SVCS = "/usr/bin/svcs"
+OWN = "svc:/system/sundog"
 #: An instance, and the lines that explain its state.
 BLOCK = re.compile(r"^((?:svc|lrc):/\S+).*((?:\n(?!svc:/|lrc:/).*)*)", re.MULTILINE)
 IN_TRANSITION = re.compile(r"Reason: (Start method is running|Transitioning to state (?!maintenance))")
@@ -24,7 +25,8 @@ def ask(p: Params, call: Call) -> str:
     # Solaris may end with a status other than 0 because it has found something to explain.
     if done.timed_out or done.rc and not blocks:
         raise NotTold(f"SMF does not tell: {done.last_line or 'no answer'}")
-    ill, changing = [], []
+    ill = []
+    changing = []
     for fmri, explanation in blocks:
         if any(name in fmri for name in (OWN, *(p.ignore or ()))):
             continue

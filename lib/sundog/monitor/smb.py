@@ -11,7 +11,8 @@ from sundog.monitor.parts.words import FileLevel, Host, Port, Secret
 
 TITLE = "file server (SMB)"
 EXAMPLE = "{type: smb, host: 10.0.0.100, user: monitor, password_file: /etc/sundog/smb-password, share: files}"
-_MARK, _DIALECTS = b"\xfeSMB", {0x0202: "2.0.2", 0x0210: "2.1", 0x0300: "3.0", 0x0302: "3.0.2"}
+_MARK = b"\xfeSMB"
+_DIALECTS = {0x0202: "2.0.2", 0x0210: "2.1", 0x0300: "3.0", 0x0302: "3.0.2"}
 #: No dialect in common: STATUS_NOT_SUPPORTED (MS-SMB2, 3.3.5.4); STATUS_INVALID_PARAMETER from illumos.
 _OTHERS = (0xC00000BB, 0xC000000D)
 #: The only dialect of SMB 2 that pysmb speaks.
@@ -50,7 +51,8 @@ def ask(p: Params, call: Call) -> str:
     if allows_pysmb(p, call):
         return use_session(p, call, p.user, pysmb_session())
     if isinstance(failure, HungUpOnLogin):
-        what, remedy = f"the monitor cannot log in: {failure}", "see the server's log"
+        what = f"the monitor cannot log in: {failure}"
+        remedy = "see the server's log"
         if call.verified and p.share is not None:
             raise NotServed(what)
     else:
@@ -144,7 +146,8 @@ def negotiate(p: Params, call: Call, dialects: Sequence[int]) -> str:
         reply = talk.exactly(int.from_bytes(head, "big"))
     if reply[:4] != _MARK or len(reply) < 70:
         raise foreign(reply, "SMB 2")
-    status, dialect = int.from_bytes(reply[8:12], "little"), int.from_bytes(reply[68:70], "little")
+    status = int.from_bytes(reply[8:12], "little")
+    dialect = int.from_bytes(reply[68:70], "little")
     if status in _OTHERS:
         return ""
     if status:

@@ -8,7 +8,8 @@ from sundog.monitor.parts.words import Count
 
 TITLE = "zombie processes"
 EXAMPLE = "{type: zombies, warn: 100}"
-EVERY_S, WITHIN_S = 60.0, 20.0
+EVERY_S = 60.0
+WITHIN_S = 20.0
 PS = "/usr/bin/ps"
 
 

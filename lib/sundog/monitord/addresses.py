@@ -12,7 +12,8 @@ from sundog.solaris.run import spawn
 
 ROUTE = "/usr/sbin/route"
 CHANGES = ("RTM_DELADDR:", "RTM_CHGADDR:", "RTM_FREEADDR:", "RTM_IFINFO:")
-AGAIN_S, AGAIN_LATER_S = 5.0, 600.0
+AGAIN_S = 5.0
+AGAIN_LATER_S = 600.0
 _LASTED_S = 60.0
 
 

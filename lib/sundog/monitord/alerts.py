@@ -12,7 +12,8 @@ from sundog.solaris.run import spawn
 
 #: Times are counted in looks, one a second. A process that has ended is started again after the first of these, and
 #: after twice as many each time, until one has run for a while.
-AGAIN_AFTER, AGAIN_AT_MOST = 3, 60
+AGAIN_AFTER = 3
+AGAIN_AT_MOST = 60
 #: A process that has given no sign for so long is killed. Other nodes send its alerts long before that.
 HANGS_AFTER = 180
 CONFIG = "/etc/sundog/cluster.yaml"
@@ -25,7 +26,9 @@ class Alerts:
 
     def __init__(self, config: str = CONFIG, argv: Sequence[str] = TELLER,
                  start: Callable[[Sequence[str], Optional[int], int, int], int] = spawn) -> None:
-        self._config, self._argv, self._start = config, argv, start
+        self._config = config
+        self._argv = argv
+        self._start = start
         self._pid: Optional[int] = None
         self._signs = -1                # the pipe from the process's standard output
         self._age = self._silence = self._pause = 0
@@ -54,7 +57,9 @@ class Alerts:
             finally:
                 os.close(output)
             os.set_blocking(signs, False)
-            self._signs, self._age, self._silence = signs, 0, 0
+            self._signs = signs
+            self._age = 0
+            self._silence = 0
         self._started_with = config
 
     def _is_wanted(self) -> bool:
@@ -81,5 +86,6 @@ class Alerts:
         self._pid = None
         if status:
             self._pause = AGAIN_AFTER if self._age > AGAIN_AT_MOST else self._next_pause
-            self._next_pause, self._started_with = min(2 * self._pause, AGAIN_AT_MOST), None
+            self._next_pause = min(2 * self._pause, AGAIN_AT_MOST)
+            self._started_with = None
             log(f"sundog-monitord: alertd ended with status {status}, and is started again in {self._pause} s")

@@ -29,7 +29,8 @@ class Answers:
     """`run` is solaris.run.run, or a test's stand-in for the world."""
 
     def __init__(self, run: Run = run, clock: Callable[[], float] = time.monotonic) -> None:
-        self._run, self._clock = run, clock
+        self._run = run
+        self._clock = clock
         self._lock = threading.Lock()
         self._last: Dict[Key, Answer] = {}
 

@@ -19,7 +19,9 @@ GONE_S = 30.0
 
 def listen(path: str, hear: Callable[[bool, Dict[str, Any]], None], say: Callable[[str], None]) -> None:
     """For ever: `hear` each line of `watched`, the first of a connection with True. `say` why nobody answers, once."""
-    said, failures, heard_at = "", 0, time.monotonic()
+    said = ""
+    failures = 0
+    heard_at = time.monotonic()
     while True:
         first = True
         try:
@@ -31,7 +33,9 @@ def listen(path: str, hear: Callable[[bool, Dict[str, Any]], None], say: Callabl
                     if not isinstance(told.get("watched"), dict):
                         raise HungUp(str(told.get("error", "it does not tell what to watch")))
                     hear(first, told["watched"])
-                    first, said, failures = False, "", 0
+                    first = False
+                    said = ""
+                    failures = 0
             finally:
                 heard_at = heard_at if first else time.monotonic()
                 line.close()

@@ -14,13 +14,19 @@ from typing import Callable, Deque, Dict, Iterator, List, NamedTuple, Tuple
 from sundog.monitord.judge import BAD, GOOD, UNSURE
 
 FOLDER = "/var/sundog/answers"
-KEPT_DAYS, MOST_BYTES = 28, 300 << 20
+KEPT_DAYS = 28
+MOST_BYTES = 300 << 20
 DAY_S = 86400
-WRITE_EACH_S, PRUNE_EACH_S = 60.0, 3600.0
+WRITE_EACH_S = 60.0
+PRUNE_EACH_S = 3600.0
 #: Answers that wait in memory while the disk hangs; the oldest are dropped.
 MOST_WAITING = 50_000
 #: The long last look; the host was starved; the time ran out; the first look after a start; bad answers did not count.
-PATIENT, STARVED, CUT_OFF, FIRST, EXCUSED = 1, 2, 4, 8, 16
+PATIENT = 1
+STARVED = 2
+CUT_OFF = 4
+FIRST = 8
+EXCUSED = 16
 _ANSWERS = ("", GOOD, UNSURE, BAD)      # zeros that a crash has left are no answer
 _RECORD = struct.Struct("<Ie")
 _LONGEST_S = 60000.0
@@ -40,7 +46,9 @@ class History:
     """`add` never blocks; `keep` writes, in a thread of its own."""
 
     def __init__(self, say: Callable[[str], None], folder: str = FOLDER) -> None:
-        self._say, self._folder, self._trouble = say, folder, ""
+        self._say = say
+        self._folder = folder
+        self._trouble = ""
         self._waiting: Deque[Tuple[str, Sample]] = deque(maxlen=MOST_WAITING)
         self._troubled: Dict[str, int] = {}     # answers in a row that were not good
         self._urgent = threading.Event()

@@ -8,10 +8,14 @@ from typing import NamedTuple
 
 from sundog.text import clean, shorten_message
 
-GOOD, BAD, UNSURE = "good", "bad", "unknown"
+GOOD = "good"
+BAD = "bad"
+UNSURE = "unknown"
 UNSEEN = ""
 #: How a look is made: by the type's probe; the same again, to confirm it; by the type's second_look.
-PROBE, CONFIRM, SECOND = "probe", "confirm", "second"
+PROBE = "probe"
+CONFIRM = "confirm"
+SECOND = "second"
 WAIT = ""
 
 UNSURE_TIMES = 3

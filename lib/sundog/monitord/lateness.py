@@ -4,7 +4,8 @@ from typing import Deque, Tuple
 
 KEPT_S = 1300.0                         # longer than two looks may take
 #: So much in all, or this part of a look's time, makes what it saw no witness against a resource.
-STARVED_S, STARVED_PART = 0.5, 0.05
+STARVED_S = 0.5
+STARVED_PART = 0.05
 
 
 class Lateness:

@@ -57,7 +57,9 @@ class Beheld(Host):
     def __init__(self, answers: Answers, order: Order) -> None:
         super().__init__(self._ask)
         self.fmri = fmris.of_resource(order.spec.type, order.group, order.resource, order.spec.separator)
-        self._answers, self._after, self._within_s = answers, order.after, order.spec.within_s
+        self._answers = answers
+        self._after = order.after
+        self._within_s = order.spec.within_s
         self.newest = order.after
         self.timed_out = False
 

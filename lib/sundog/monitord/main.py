@@ -12,7 +12,9 @@ from typing import List, Optional
 
 from sundog.solaris.log import log
 
-OK, AGAIN, USAGE = 0, 1, 2
+OK = 0
+AGAIN = 1
+USAGE = 2
 USED = "usage: sundog-monitord [-h]\n"
 HELP = USED + """
 Looks at every resource of the groups that are online on this host, and tells the coordinator which are ill.
@@ -30,7 +32,8 @@ exit status:
   2  called with arguments: nothing was touched
 """
 #: The process that looks gives a sign each second. One that has given none for so many times that long is replaced.
-SILENT_S, SILENT_TIMES = 20.0, 3
+SILENT_S = 20.0
+SILENT_TIMES = 3
 #: So many may hang in the kernel, killed and not ended, before no more are begun.
 MOST_LOST = 4
 AGAIN_S = 3.0

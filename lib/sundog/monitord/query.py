@@ -18,9 +18,12 @@ def answers(folder: str, name: str, since_s: float, step_s: int) -> Plain:
 
 def replayed(folder: str, name: str, since_s: float, settings: List[Tuple[float, int]]) -> Plain:
     replays = [replay.Replay(*one) for one in settings]
-    count, first, slowest_s = 0, None, 0.0
+    count = 0
+    first = None
+    slowest_s = 0.0
     for sample in history.read(folder, name, time.time() - since_s):
-        count, first = count + 1, first or sample.at
+        count = count + 1
+        first = first or sample.at
         if sample.answer == "good":
             slowest_s = max(slowest_s, sample.took_s)
         for one in replays:

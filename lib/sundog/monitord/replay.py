@@ -27,7 +27,8 @@ class Replay:
     """One host's answers under one setting; `take` them in order."""
 
     def __init__(self, within_s: float, tries: int) -> None:
-        self._within_s, self._tries = within_s, tries
+        self._within_s = within_s
+        self._tries = tries
         self._judgement = Judgement()
         self._failures: List[Failure] = []
         self._open: Optional[Failure] = None
@@ -38,7 +39,9 @@ class Replay:
 
     def take(self, sample: Sample) -> None:
         if sample.flags & history.FIRST:
-            self._failures, self._open, self._judgement = self.failures, None, Judgement()
+            self._failures = self.failures
+            self._open = None
+            self._judgement = Judgement()
         before = self._judgement
         hung = sample.answer == BAD and bool(sample.flags & history.PATIENT)
         how = SECOND if hung else before.then or PROBE
@@ -57,11 +60,13 @@ class Replay:
     def _look(self, sample: Sample, how: str) -> Look:
         limit_s = self._within_s * (PATIENT if how == SECOND else 1)
         cut_off = bool(sample.flags & history.CUT_OFF)
-        answer, said = UNSURE if cut_off else sample.answer, ""
+        answer = UNSURE if cut_off else sample.answer
+        said = ""
         # Durations are stored with three digits.
         if sample.took_s > limit_s * (0.99 if cut_off else 1):
             only_slow = sample.answer == UNSURE and (sample.flags & history.PATIENT or not cut_off)
-            answer, said = BAD if how == SECOND and not only_slow else UNSURE, f"no answer within {limit_s:g} s"
+            answer = BAD if how == SECOND and not only_slow else UNSURE
+            said = f"no answer within {limit_s:g} s"
         if answer == BAD and sample.flags & history.EXCUSED:
             answer = UNSURE
         return Look(answer, said, starved=bool(sample.flags & history.STARVED))

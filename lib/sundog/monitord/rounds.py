@@ -18,11 +18,13 @@ from sundog.monitord.watch import Order, Watch
 from sundog.solaris import spawner
 from sundog.solaris.log import log
 
-TICK_S, TIMINGS_EACH_S = 1.0, 5.0
+TICK_S = 1.0
+TIMINGS_EACH_S = 5.0
 #: The coordinator counts all results as unknown when these signs of life stop.
 ALIVE_EACH_S = 2.0
 #: Messages of the routing socket come in bursts.
-SETTLES_S, AT_MOST_EACH_S = 0.05, 1.0
+SETTLES_S = 0.05
+AT_MOST_EACH_S = 1.0
 STACK_BYTES = 512 * 1024
 
 
@@ -47,16 +49,25 @@ class Rounds:
                  folder: str = history.FOLDER) -> None:
         spawner.enable()
         threading.stack_size(STACK_BYTES)
-        self._sign, self._route, self._control = sign, route, control
+        self._sign = sign
+        self._route = route
+        self._control = control
         self._events: "queue.SimpleQueue[Callable[[float], None]]" = queue.SimpleQueue()
-        self._answers, self._watch, self._lateness = Answers(), Watch(), Lateness()
-        self._teller, self._alerts = coordinator.Teller(control), Alerts()
-        self._history, self._timings_at = history.History(say, folder), 0.0
+        self._answers = Answers()
+        self._watch = Watch()
+        self._lateness = Lateness()
+        self._teller = coordinator.Teller(control)
+        self._alerts = Alerts()
+        self._history = history.History(say, folder)
+        self._timings_at = 0.0
         self._alive_at = 0.0
         self._checked: Set[str] = set()                 # GROUP.NAME of the checks completed since then
-        self._installed, self._is_old = installed(), False
-        self._hurry_at, self._hurried_at = float("inf"), float("-inf")
-        self._reserves, self._keeping = Reserves(), Keeping()
+        self._installed = installed()
+        self._is_old = False
+        self._hurry_at = float("inf")
+        self._hurried_at = float("-inf")
+        self._reserves = Reserves()
+        self._keeping = Keeping()
 
     def go_on(self) -> None:
         """Until a coordinator of another version starts. Raises BrokenPipeError when nobody wants to know any more."""
@@ -83,7 +94,8 @@ class Rounds:
 
     def _pass_time(self, now: float) -> None:
         if now >= self._hurry_at:
-            self._hurry_at, self._hurried_at = float("inf"), now
+            self._hurry_at = float("inf")
+            self._hurried_at = now
             self._watch.network_changed(now)
             self._teller.tell([{"op": "network"}])
         self._watch.pass_time(now)

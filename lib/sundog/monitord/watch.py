@@ -104,8 +104,12 @@ class Item:
     """One resource, since its group has come online."""
 
     def __init__(self, group: str, resource: str, spec: Spec, since: float) -> None:
-        self.group, self.resource, self.spec, self.since = group, resource, spec, since
-        self.judgement, self.slowest = Judgement(), Slowest(since)
+        self.group = group
+        self.resource = resource
+        self.spec = spec
+        self.since = since
+        self.judgement = Judgement()
+        self.slowest = Slowest(since)
         self.known: Optional[Mapping[str, str]] = None
         self.known_until = float("-inf")
         self.took_s: Optional[float] = None     # its last look
@@ -164,10 +168,12 @@ class Watch:
 
     def follow(self, now: float, groups: Mapping[str, Any], first: bool = False) -> None:
         """What is online here, and to be looked at, from now on. `first`: who says so has been told nothing yet."""
-        before, self.groups = self.groups, {}
+        before = self.groups
+        self.groups = {}
         for name, told in groups.items():
             old = before.get(name)
-            epoch, run = int(told["epoch"]), int(told.get("first_run", told.get("run", 0)))
+            epoch = int(told["epoch"])
+            run = int(told.get("first_run", told.get("run", 0)))
             same = old is not None and old.epoch == epoch and (first or old.run == run)
             items = old.items if old is not None and same else {}
             self.groups[name] = Watched(epoch, run, {
@@ -185,7 +191,9 @@ class Watch:
             known.spec, known.again, known.told = wanted, again, {} if anew else known.told
             return known
         item = Item(group, resource, wanted, now)
-        item.again, item.renewals, item.on_trial = again, renewals, runs and wanted.is_monitor and not anew
+        item.again = again
+        item.renewals = renewals
+        item.on_trial = runs and wanted.is_monitor and not anew
         # The command that has added a monitor may wait for its first answer.
         self._wake(item, now if item.on_trial and group and not first else item.next_at(now))
         if group and not first:
@@ -206,7 +214,9 @@ class Watch:
                 if item.judgement.state == GOOD:
                     self._tell(item, now)
                 elif item.judgement.state != UNSEEN:
-                    item.judgement, item.urgent_at, item.confirm_at = Judgement(), now, float("inf")
+                    item.judgement = Judgement()
+                    item.urgent_at = now
+                    item.confirm_at = float("inf")
                     self._wake(item, now)
 
     # ---- time
@@ -290,7 +300,8 @@ class Watch:
         self._judge(item, order, now, look, newest)
 
     def _record(self, item: Item, order: Order, now: float, look: Look) -> None:
-        took_s, patient = now - order.at, order.how == SECOND
+        took_s = now - order.at
+        patient = order.how == SECOND
         limit_s = order.spec.within_s * (PATIENT if patient else 1)
         excused = not item.served and (item.on_trial or now < item.since + self._settles_s(item, look))
         flags = {history.PATIENT: patient, history.STARVED: look.starved, history.FIRST: item.took_s is None,
@@ -312,7 +323,8 @@ class Watch:
         if look.answer == BAD:
             item.bad_at = min(item.bad_at, now)
         elif look.answer == GOOD and order.how != SECOND:
-            item.bad_at, item.good_at = float("inf"), now
+            item.bad_at = float("inf")
+            item.good_at = now
             if not item.served:
                 item.served, self._came_up[item.group, item.resource] = True, now - item.since
         if look.answer != GOOD and item.on_trial and not item.served:
@@ -359,7 +371,8 @@ class Watch:
         judgement = item.judgement
         if judgement.state == UNSEEN:
             return
-        state, said = judgement.state, judgement.said
+        state = judgement.state
+        said = judgement.said
         if state == BAD:
             needed = list(self._needed(item))
             ill = next((one.resource for one in needed if one.judgement.state == BAD), "")
@@ -396,7 +409,8 @@ class Watch:
     def _needed(self, item: Item) -> Iterable[Item]:
         """What it needs of what is watched, also by way of others."""
         items = self.groups[item.group].items
-        names, seen = list(item.spec.needs), set()
+        names = list(item.spec.needs)
+        seen = set()
         while names:
             name = names.pop()
             if name in items and name not in seen:

@@ -6,7 +6,10 @@ from typing import Iterator, List, NamedTuple, Sequence, Tuple
 from sundog.config.model import Cluster, ZooKeeperHolder
 from sundog.rehearsal.site import ALL, BUILT_IN, POWER, links_of, networks_of
 
-HOST, COORDINATOR, PART, RESOURCE = "host", "coordinator", "part", "resource"
+HOST = "host"
+COORDINATOR = "coordinator"
+PART = "part"
+RESOURCE = "resource"
 
 
 class Fault(NamedTuple):

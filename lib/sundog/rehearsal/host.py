@@ -9,7 +9,9 @@ from sundog.kinds import FENCES
 from sundog.rehearsal.site import Site
 
 _NEVER = float("inf")
-_SHORTEST_TICK_S, _FRAME_S, _DISK_S = 0.001, 0.0005, 0.01
+_SHORTEST_TICK_S = 0.001
+_FRAME_S = 0.0005
+_DISK_S = 0.01
 
 
 class Host:
@@ -17,12 +19,16 @@ class Host:
 
     def __init__(self, site: Site, name: str, hosts: Mapping[str, "Host"],
                  serves: Callable[[str, str, bool], None]) -> None:
-        self.site, self.name, self._hosts, self._serves = site, name, hosts, serves
+        self.site = site
+        self.name = name
+        self._hosts = hosts
+        self._serves = serves
         self.node: Optional[Node] = None
         self.online: Set[str] = set()
         self.starting: Dict[str, float] = {}            # group -> when it will be online
         self._orders: Dict[str, object] = {}            # the last one for each active group
-        self._power, self._incarnation = True, 0
+        self._power = True
+        self._incarnation = 0
         self._stored = effects.Stored(life=name)
         self._tick_at = self._deadline = _NEVER
         self._carry: Dict[type, Callable[[Any], None]] = {
@@ -37,7 +43,8 @@ class Host:
         if self._power and self.node is None:
             self._incarnation = incarnation.following(self._incarnation, booted=not self._incarnation)
             boot = events.Boot(self.name, self._incarnation, self.name)
-            self.node, self._tick_at = Node(self.site.cluster, self.name, boot, self._stored), _NEVER
+            self.node = Node(self.site.cluster, self.name, boot, self._stored)
+            self._tick_at = _NEVER
             self.happen(events.Adopted({name: "online" if name in self.online else "partial" for name in self._orders}))
             self.look_at_network()
             self._ping()
@@ -47,7 +54,10 @@ class Host:
 
     def power_off(self) -> None:
         self.site.changes()
-        self.node, self._power, self._deadline, self.starting = None, False, _NEVER, {}
+        self.node = None
+        self._power = False
+        self._deadline = _NEVER
+        self.starting = {}
         for group in sorted(self.online):
             self._down(group)
 
@@ -69,7 +79,8 @@ class Host:
                          events.ResourceIll(group, resource.name, "it has failed"))
 
     def happen(self, event: events.Event) -> None:
-        node, now = self.node, self.site.now
+        node = self.node
+        now = self.site.now
         if node is None:
             return
         for effect in node.step(now, event):
@@ -111,7 +122,8 @@ class Host:
         self.happen(events.DiskAnswered(write.holder, write.request, tuple(blocks.values()), life=write.holder))
 
     def _ping(self) -> None:
-        site, arbiter = self.site, self.site.cluster.arbiter
+        site = self.site
+        arbiter = self.site.cluster.arbiter
         if arbiter is None:
             return
         self._later(site.cluster.timing.beat_s, self._ping)

@@ -59,7 +59,10 @@ def _causes(found: Mapping[Texts, Set[str]], size: int) -> List[Plain]:
 def rehearse(cluster: Cluster, times: Mapping[str, Times], faults: int, within_s: float, seed: int = 1,
              progress: Callable[[int], object] = int) -> Plain:
     """Until so many faults are tried, or the time is over. `untried` counts the single faults that were left out."""
-    random, tally, each, until = Random(seed), Tally(), singles(cluster), time.monotonic() + within_s
+    random = Random(seed)
+    tally = Tally()
+    each = singles(cluster)
+    until = time.monotonic() + within_s
     for drawn in schedule(each, random):
         trial = Trial(cluster, times, random)
         tally.add(drawn, trial.play(drawn), trial.doubled)

@@ -16,7 +16,8 @@ from sundog.core.ledger.frames import Block
 from sundog.incident.experience import Times
 from sundog.kinds import FENCES
 
-ALL, POWER = "", "/power"
+ALL = ""
+POWER = "/power"
 #: For a start, a stop or a fencing that the chronicle does not have.
 ASSUMED_S = 5.0
 #: These fence devices are part of their host and lose power with it.
@@ -25,7 +26,9 @@ BUILT_IN = ("ipmi", "redfish")
 
 class Site:
     def __init__(self, cluster: Cluster, times: Mapping[str, Times], random: Random) -> None:
-        self.cluster, self.times, self.random = cluster, times, random
+        self.cluster = cluster
+        self.times = times
+        self.random = random
         self.now = self.changed_at = 0.0                # the latter may lie ahead: something is known to come
         self.timed = False                              # methods take no time while the cluster is set up
         self.failed: Set[Tuple[str, str]] = set()

@@ -10,7 +10,8 @@ from sundog.rehearsal.host import Host
 from sundog.rehearsal.site import Site
 
 #: In timeouts. Every lease that a fault ends has ended after the first; no decision takes as long as the second.
-_CALM, _HOPELESS = 2.0, 10.0
+_CALM = 2.0
+_HOPELESS = 10.0
 #: SMF has a dead coordinator back within this span, in seconds.
 _RESTART_S = (0.2, 0.8)
 _LONGEST_S = 7200.0
@@ -20,7 +21,8 @@ class Trial:
     """`doubled`: the groups that served on two hosts at once."""
 
     def __init__(self, cluster: Cluster, times: Mapping[str, Times], random: Random) -> None:
-        self._site, self._timeout_s = Site(cluster, times, random), cluster.timing.timeout_s
+        self._site = Site(cluster, times, random)
+        self._timeout_s = cluster.timing.timeout_s
         self._hosts: Dict[str, Host] = {}
         self._hosts.update((name, Host(self._site, name, self._hosts, self._serves)) for name in cluster.nodes)
         self._serving: Dict[str, Set[str]] = {name: set() for name in cluster.groups}
@@ -44,7 +46,8 @@ class Trial:
                 else self._away_s[name] + back_at[name] - self._lost_at[name] for name in ran}
 
     def _set_up(self) -> None:
-        site, beat_s = self._site, self._site.cluster.timing.beat_s
+        site = self._site
+        beat_s = self._site.cluster.timing.beat_s
         for host in self._hosts.values():
             site.later(site.random.uniform(0, beat_s), host.start_coordinator)
         site.run(beat_s)
@@ -87,7 +90,8 @@ class Trial:
                 if not self._site.cut_off(host.name, groups[name])}
 
     def _serves(self, group: str, node: str, yes: bool) -> None:
-        nodes, now = self._serving[group], self._site.now
+        nodes = self._serving[group]
+        now = self._site.now
         if yes:
             nodes.add(node)
             self._away_s[group] += now - self._lost_at.pop(group, now)

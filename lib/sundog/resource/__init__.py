@@ -52,8 +52,11 @@ RESOURCES = Family("sundog.resource", "resource", {
     "CLUSTER_WIDE": False,              # its `activity` also counts on hosts that are not among its group's nodes
     "STOP_MAY_MISS": False,             # its stop leaves alone a copy that was made by hand
 })
-module, names, parameters, trait, hook = (
-    RESOURCES.module, RESOURCES.names, RESOURCES.parameters, RESOURCES.trait, RESOURCES.hook)
+module = RESOURCES.module
+names = RESOURCES.names
+parameters = RESOURCES.parameters
+trait = RESOURCES.trait
+hook = RESOURCES.hook
 
 
 def by_hook(type_name: str, name: str, params: Any) -> Any:

@@ -18,7 +18,8 @@ from sundog.solaris.storage import mnttab, zfs, zpool
 
 TITLE = "file system of a pool"
 EXAMPLE = "{type: dataset, dataset: shopweb/orders, quota: 200G}"
-STARTING, STOPPING = "is being mounted", "is being unmounted"
+STARTING = "is being mounted"
+STOPPING = "is being unmounted"
 CARRIES = True
 
 ASKED = "canmount,mountpoint,quota"
@@ -157,7 +158,8 @@ def leaves(p: Params) -> Problem:
 
 def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activity]:
     """Is it mounted here? A pool of that name with another GUID, or of the host's own, does not count."""
-    guid, mounted = known.get(f"pool {p.dataset.pool}"), here(host, p)
+    guid = known.get(f"pool {p.dataset.pool}")
+    mounted = here(host, p)
     pool = zpool.pools(host.run).get(p.dataset.pool) if mounted and guid else None
     if pool is None or pool.guid != guid:
         return None

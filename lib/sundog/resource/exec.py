@@ -29,9 +29,14 @@ IN_CONTRACT = ASKS_ALONE = True
 SHELL = "/sbin/sh"
 INSTANCES = "svc:/system/sundog/resource/exec:"
 PATIENCE_S = 60.0
-LONGEST_S, EARLIER_LONGEST_S = 12 * 3600.0, 9 * 60.0
-START_S, AROUND_START_S = 600, 60       # SMF's least limit of the start method; what that takes besides the command
-STOP_S, AFTER_COMMAND_S = 600, 10       # the second for what a stop command that has taken all its time leaves running
+LONGEST_S = 12 * 3600.0
+EARLIER_LONGEST_S = 9 * 60.0
+# SMF's least limit of the start method; what that takes besides the command
+START_S = 600
+AROUND_START_S = 60
+# the second for what a stop command that has taken all its time leaves running
+STOP_S = 600
+AFTER_COMMAND_S = 10
 GRACE_S = 2.0                           # from the end of the stop command to SIGTERM
 KILL_BEFORE_S = 2.0                     # SIGKILL comes so long before the stop's limit
 #: `State.code`: its processes are stopped by a signal or a debugger.

@@ -20,15 +20,21 @@ TITLE = "file system of a shared disk"
 EXAMPLE = "{type: filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /shop}"
 #: Without a log fsck reads the whole disk.
 METHODS_S = (7200, 600)
-STARTING, STOPPING = "is being mounted", "is being unmounted"
+STARTING = "is being mounted"
+STOPPING = "is being unmounted"
 CARRIES = True
 
-FSCK, FSTYP, VFSTAB = "/usr/sbin/fsck", "/usr/sbin/fstyp", "/etc/vfstab"
+FSCK = "/usr/sbin/fsck"
+FSTYP = "/usr/sbin/fstyp"
+VFSTAB = "/etc/vfstab"
 NEEDS_CHECK = 32
 DD = "/usr/bin/dd"
-LOOK_S, MOUNT_S, FSCK_S = 60.0, 300.0, 6800.0
+LOOK_S = 60.0
+MOUNT_S = 300.0
+FSCK_S = 6800.0
 READ_S = 5.0
-DEV, MOST_LINKS = "/dev/", 8
+DEV = "/dev/"
+MOST_LINKS = 8
 
 
 class NotRepaired(SundogError):

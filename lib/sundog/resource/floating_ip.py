@@ -18,7 +18,8 @@ from sundog.solaris.run import Run
 TITLE = "floating IP address"
 EXAMPLE = "{type: floating-ip, address: 10.0.0.100/24}"
 METHODS_S = (120, 120)
-STARTING, STOPPING = "comes up", "is being taken away"
+STARTING = "comes up"
+STOPPING = "is being taken away"
 ON_NETWORK = CLUSTER_WIDE = STOP_MAY_MISS = True
 
 #: Duplicate address detection: up to some seconds, and longer on links with spanning tree (in.ndpd(8), ip(4P)).
@@ -136,7 +137,8 @@ def carrier(p: Params, present: List[AddressObject], grouped: Run) -> Tuple[str,
 
     `grouped` is asked which groups there are.
     """
-    interface, groups = interface_for(p, present), ipadm.groups(grouped)
+    interface = interface_for(p, present)
+    groups = ipadm.groups(grouped)
     interface = groups.get(interface, interface)
     if p.zone is not None:
         return interface, {"zone": p.zone}

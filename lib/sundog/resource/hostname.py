@@ -23,11 +23,16 @@ ASKS_ALONE = True
 
 #: Where BIND's package has it: Solaris 11.4, or other releases.
 NSUPDATE = ("/usr/sbin/nsupdate", "/usr/bin/nsupdate")
-UPDATE_S, TRY_S = 50.0, 15
-ANSWER_S, TRIES = 2.0, 2
+UPDATE_S = 50.0
+TRY_S = 15
+ANSWER_S = 2.0
+TRIES = 2
 PORT = 53
-A, AAAA, NO_SUCH_NAME = 1, 28, 3
-AUTHORITATIVE, TRUNCATED = 0x400, 0x200
+A = 1
+AAAA = 28
+NO_SUCH_NAME = 3
+AUTHORITATIVE = 0x400
+TRUNCATED = 0x200
 COPY_KEY = "copy it from a host that has it; it does not travel unless 'sundog secret set' has written it"
 
 

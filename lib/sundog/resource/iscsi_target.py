@@ -20,10 +20,13 @@ from sundog.solaris.storage.units import ITADM, STMFADM, change
 TITLE = "iSCSI target"
 EXAMPLE = "{type: iscsi-target, target: 'iqn.2026-01.com.example:shop', volumes: [shopweb/disk1]}"
 METHODS_S = (300, 300)
-STARTING, STOPPING = "is being served", "is being withdrawn"
+STARTING = "is being served"
+STOPPING = "is being withdrawn"
 
 SERVICES = ("svc:/system/stmf:default", "svc:/network/iscsi/target:default")
-THERE, CONFIGURED, NONE = "already exists", "already configured", "not found"
+THERE = "already exists"
+CONFIGURED = "already configured"
+NONE = "not found"
 PAUSES_S = (0.1, 0.2, 0.5, 1.0, *[2.0] * 20)
 
 

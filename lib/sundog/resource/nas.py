@@ -17,7 +17,8 @@ from sundog.solaris.run import CommandFailed
 TITLE = "NFS mount"
 EXAMPLE = "{type: nas, source: 'filer:/export/shop', mountpoint: /shop}"
 METHODS_S = (120, 300)
-STARTING, STOPPING = "is being mounted", "is being unmounted"
+STARTING = "is being mounted"
+STOPPING = "is being unmounted"
 
 MOUNT_S = 110.0
 UNMOUNT_S = 30.0                        # after that it is unmounted by force, whose time is the same

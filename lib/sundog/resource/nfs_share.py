@@ -20,12 +20,14 @@ from sundog.solaris.storage import shares
 
 TITLE = "NFS share"
 EXAMPLE = "{type: nfs-share, path: /shop/files, options: 'rw=@10.0.0.0/24'}"
-STARTING, STOPPING = "is being shared", "is being unshared"
+STARTING = "is being shared"
+STOPPING = "is being unshared"
 
 SERVER = "svc:/network/nfs/server:default"
 INSTANCES = "svc:/system/sundog/resource/nfs-share:*"
 SHELL = "/sbin/sh"
-KNOWN, GRACE = "/var/nfs/v4_state", "/var/nfs/v4_oldstate"
+KNOWN = "/var/nfs/v4_state"
+GRACE = "/var/nfs/v4_oldstate"
 KEPT = ".nfs-clients"
 LOCK = "/var/run/sundog/nfs.lock"
 COPY_S = 20.0

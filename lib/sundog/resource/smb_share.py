@@ -16,7 +16,8 @@ from sundog.solaris.storage import shares
 
 TITLE = "SMB share"
 EXAMPLE = "{type: smb-share, path: /shop/files, name: files}"
-STARTING, STOPPING = "is being shared", "is being unshared"
+STARTING = "is being shared"
+STOPPING = "is being unshared"
 
 SERVER = smbserver.SERVER
 

@@ -17,7 +17,8 @@ from sundog.solaris.run import CommandFailed, Done
 TITLE = "virtual network interface"
 EXAMPLE = "{type: vnic, vnic: shop0, over: net0, mac: '2:8:20:1:2:3'}"
 METHODS_S = (120, 120)
-STARTING, STOPPING = "is being made", "is being taken away"
+STARTING = "is being made"
+STOPPING = "is being taken away"
 ON_NETWORK = True
 
 LOOK_S = 30.0

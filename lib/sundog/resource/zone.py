@@ -20,15 +20,18 @@ from sundog.solaris.zone.zones import ZoneFailed
 TITLE = "zone"
 EXAMPLE = "{type: zone, zone: web1, config: zones/web1.cfg}"
 METHODS_S = (2400, 1800)
-STARTING, STOPPING = "boots", "shuts down"
+STARTING = "boots"
+STOPPING = "shuts down"
 
 CONFIGURED = "/var/sundog/zones"        # what this host's zones were configured from
 LOCKS = "/var/run/sundog"
 BRANDS = "/usr/lib/brand"
 PKILL = "/usr/bin/pkill"
-BOOT_S, HALT_S = 300.0, 120.0
+BOOT_S = 300.0
+HALT_S = 120.0
 #: Whose stop/timeout_seconds zoneadmd waits for any zone to shut down (zone_wait_shutdown), and what it is at first.
-ZONES, ZONES_STOP_S = "svc:/system/zones:default", 100
+ZONES = "svc:/system/zones:default"
+ZONES_STOP_S = 100
 #: With the halt that may follow this is within the time of a stop method.
 SHUTDOWN_MOST_S = 420.0
 LOOK_AGAIN_S = 0.5
@@ -130,8 +133,10 @@ def changed(p: Params) -> bool:
 
 def configure(host: Host, p: Params, found: Optional[zones.Zone]) -> None:
     """Make the zone's configuration what the cluster's file says, unless a person has made one by hand."""
-    path, copy = carried(p), os.path.join(CONFIGURED, p.zone)
-    text, before = wanted(p), zonefile.text_of(copy)
+    path = carried(p)
+    copy = os.path.join(CONFIGURED, p.zone)
+    text = wanted(p)
+    before = zonefile.text_of(copy)
     if text is None:
         raise ConfigProblem(f"zone {p.zone}: {path} is not there", "sundog apply the configuration again")
     by_hand = found is not None and before is None
@@ -275,7 +280,8 @@ def tidy(host: Host, p: Params) -> None:
 
     zonecfg(8) keeps their rights on the host.
     """
-    text, before = wanted(p), zonefile.text_of(os.path.join(CONFIGURED, p.zone))
+    text = wanted(p)
+    before = zonefile.text_of(os.path.join(CONFIGURED, p.zone))
     new_admins = text is not None and before is not None and zonefile.admins(text) != zonefile.admins(before)
     if not new_admins and not zonevnics.existing(host, p.zone, versions(p)):
         return
@@ -378,7 +384,8 @@ def lacks(p: Params, files: Mapping[str, str]) -> List[Problem]:
 def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> List[Problem]:
     """The zone's new file, the links that it names, and a zone of its name that was made by hand."""
     from sundog.resource.parts import zoneneeds
-    text, found = zonefile.normalized(files[p.config]), zones.zones(host.run).get(p.zone)
+    text = zonefile.normalized(files[p.config])
+    found = zones.zones(host.run).get(p.zone)
     links = [one for one in zonefile.links(text) if zoneneeds.link(one) not in known]
     problems = [Problem(f"zone {p.zone}: {what}", remedy) for what, remedy in zonefile.mistakes(text)]
     problems += zoneneeds.lacking_links(host, p.zone, links)

@@ -22,7 +22,8 @@ if TYPE_CHECKING:
 TITLE = "ZFS pool"
 EXAMPLE = "{type: zpool, pool: shopweb}"
 METHODS_S = (1800, 1800)
-STARTING, STOPPING = "is being imported", "is being exported"
+STARTING = "is being imported"
+STOPPING = "is being exported"
 CARRIES = CLUSTER_WIDE = True
 
 #: An import may wait for the activity check of multihost (25 s a pool and more) and mount a thousand file systems.
@@ -102,7 +103,8 @@ def mount_all(host: Host, p: Params) -> None:
 
 def brought(host: Host, p: Params, permit: Permit, guid: str) -> None:
     """Import the pool, from the disks where this host has seen it last if they still have it."""
-    own, check = pooldisks.folder(guid), device_check(host, p, permit.known)
+    own = pooldisks.folder(guid)
+    check = device_check(host, p, permit.known)
     pooldisks.forget(p.pool)
     if own and (check is None or check.is_complete_in(own)):
         try:

@@ -21,7 +21,10 @@ from sundog.secret.values import MAX_BYTES, is_name
 VAR = "/var/sundog"
 MAX_SECRETS = 200
 #: The states of a secret's file on one host.
-OK, MISSING, MODIFIED, REMOVED = "ok", "missing", "modified", "removed"
+OK = "ok"
+MISSING = "missing"
+MODIFIED = "modified"
+REMOVED = "removed"
 
 
 class Version(NamedTuple):
@@ -82,7 +85,8 @@ class SecretStore:
     """Every method raises SundogError."""
 
     def __init__(self, etc: str = DIRECTORY, var: str = VAR) -> None:
-        self.etc, self.var = etc, var
+        self.etc = etc
+        self.var = var
         self._index = os.path.join(var, "secrets")
         self._lock = threading.RLock()
 

@@ -16,7 +16,8 @@ CTSTAT = "/usr/bin/ctstat"
 PS = "/usr/bin/ps"
 LOOK_S = 20.0
 ENDED_WITHIN_S = 5.0
-_PAUSE_S, _LIST_AGAIN_S = 0.05, 5.0
+_PAUSE_S = 0.05
+_LIST_AGAIN_S = 5.0
 
 
 class NotEnded(SundogError):

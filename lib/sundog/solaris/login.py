@@ -18,8 +18,10 @@ SERVICE = b"sundog"
 #: As a shell says of a command that cannot be executed.
 CANNOT_RUN = 126
 _ESTABLISH_CRED = 1
-_SUCCESS, _CONV_ERR = 0, 6
-_ERROR_MSG, _TEXT_INFO = 3, 4
+_SUCCESS = 0
+_CONV_ERR = 6
+_ERROR_MSG = 3
+_TEXT_INFO = 4
 
 
 class _Message(ctypes.Structure):
@@ -49,7 +51,8 @@ def set_credentials(user: str) -> None:
         reasons.extend(one.text for one in received if one.style == _ERROR_MSG and one.text)
         return _SUCCESS if all(one.style in (_ERROR_MSG, _TEXT_INFO) for one in received) else _CONV_ERR
 
-    handle, conversation = ctypes.c_void_p(), _Conversation(_Converse(converse), None)
+    handle = ctypes.c_void_p()
+    conversation = _Conversation(_Converse(converse), None)
     if pam.pam_start(SERVICE, os.fsencode(user), ctypes.byref(conversation), ctypes.byref(handle)) != _SUCCESS:
         raise CredentialsRefused("PAM cannot be started")
     status = pam.pam_setcred(handle, _ESTABLISH_CRED)

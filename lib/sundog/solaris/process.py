@@ -16,7 +16,8 @@ Account = Any
 #: A process's input (None: /dev/null), output and error output.
 Streams = Sequence[Optional[int]]
 FOREVER = float("inf")
-_FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.001, 0.02
+_FIRST_PAUSE_S = 0.001
+_LONGEST_PAUSE_S = 0.02
 
 
 class ProcessStarter(Protocol):
@@ -73,7 +74,8 @@ def wait(pid: int, within_s: float = FOREVER) -> Optional[int]:
     """
     if spawner is not None and spawner.is_parent_of(pid):
         return spawner.wait(pid, within_s)
-    deadline, pause_s = time.monotonic() + within_s, _FIRST_PAUSE_S
+    deadline = time.monotonic() + within_s
+    pause_s = _FIRST_PAUSE_S
     while True:
         ended, status = os.waitpid(pid, 0 if within_s == FOREVER else os.WNOHANG)
         if ended:

@@ -9,7 +9,9 @@ from typing import Any, Dict, List, Mapping, Optional, Sequence
 from sundog.errors import SundogError
 from sundog.solaris.run import CommandFailed, Run
 
-AUTHS, USERMOD, ROLEMOD = "/usr/bin/auths", "/usr/sbin/usermod", "/usr/sbin/rolemod"
+AUTHS = "/usr/bin/auths"
+USERMOD = "/usr/sbin/usermod"
+ROLEMOD = "/usr/sbin/rolemod"
 USER_ATTR = "/etc/user_attr"
 WITHIN_S = 15.0
 
@@ -36,7 +38,8 @@ def ucred_uid(libc: Any, descriptor: int) -> Optional[int]:
     credentials = ctypes.c_void_p()
     if libc.getpeerucred(descriptor, ctypes.byref(credentials)) != 0:
         return None
-    uid, zone = libc.ucred_geteuid(credentials), libc.ucred_getzoneid(credentials)
+    uid = libc.ucred_geteuid(credentials)
+    zone = libc.ucred_getzoneid(credentials)
     libc.ucred_free(credentials)
     # Root of a zone that has the socket mounted is not root here.
     return uid & 0xFFFFFFFF if uid != -1 and zone == libc.getzoneid() else None

@@ -25,7 +25,8 @@ def is_solaris(run: Run) -> bool:
 
 def is_later(one: str, other: str) -> bool:
     """Is `one` known to be a later release than `other`?"""
-    mine, others = _numbers(one), _numbers(other)
+    mine = _numbers(one)
+    others = _numbers(other)
     return mine is not None and others is not None and mine[0] == others[0] and mine[1] > others[1]
 
 

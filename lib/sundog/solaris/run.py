@@ -150,8 +150,14 @@ class Conversation:
 
     def __init__(self, pid: int, argv: Sequence[str], heard: Dict[int, List[bytes]], feed: Optional[int],
                  text: bytes, over: Callable[[], bool], most: Optional[int] = None) -> None:
-        self.pid, self.argv, self.heard, self.feed, self.text, self.over = pid, argv, heard, feed, text, over
-        self.most, self.printed = most, 0
+        self.pid = pid
+        self.argv = argv
+        self.heard = heard
+        self.feed = feed
+        self.text = text
+        self.over = over
+        self.most = most
+        self.printed = 0
         self.rc = 0
         self.ended = self.killed = False
         self.open = set(heard)
@@ -242,4 +248,5 @@ class Conversation:
     def reap(self, within_s: float = 0.0) -> None:
         code = process.wait(self.pid, within_s)
         if code is not None:
-            self.ended, self.rc = True, code
+            self.ended = True
+            self.rc = code

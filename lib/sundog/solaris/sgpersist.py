@@ -13,8 +13,13 @@ from sundog.solaris.run import Done, Run, run
 PATHS = ("/usr/sbin/sg_persist", "/usr/bin/sg_persist", "/opt/ooce/bin/sg_persist", "/usr/local/bin/sg_persist",
          "/opt/local/bin/sg_persist")
 #: The type of reservation by which all who have a key may write, and nobody else (SPC-4, table 64).
-REGISTRANTS_ONLY, _TYPE = "Write Exclusive, registrants only", "5"
-_ILLEGAL_REQUEST, _UNIT_ATTENTION, _INVALID_OPCODE, _FILE_ERROR, _CONFLICT = 5, 6, 9, 15, 24
+REGISTRANTS_ONLY = "Write Exclusive, registrants only"
+_TYPE = "5"
+_ILLEGAL_REQUEST = 5
+_UNIT_ATTENTION = 6
+_INVALID_OPCODE = 9
+_FILE_ERROR = 15
+_CONFLICT = 24
 #: An error of the host, as 50 and its errno; older versions say 15.
 _ERRNO = range(51, 97)
 #: illumos gives EACCES to who asks a disk for reservations and meets a conflict (sd.c).
@@ -62,7 +67,8 @@ class Disk:
     its name says."""
 
     def __init__(self, path: str, run: Run = run) -> None:
-        self.path, self.run = path, run
+        self.path = path
+        self.run = run
 
     def abilities(self, within_s: float) -> Abilities:
         said = self._ask(within_s, "--in", "--report-capabilities").out
@@ -110,7 +116,8 @@ class Disk:
         raise self._failure(done)
 
     def _failure(self, done: Done) -> ReservationFailed:
-        by_hand, said = f"try: {' '.join(done.argv)}", done.last_line or None
+        by_hand = f"try: {' '.join(done.argv)}"
+        said = done.last_line or None
         if done.timed_out:
             return DiskSilent(f"disk {self.path} did not answer within {done.took_s:.0f} s", by_hand, said)
         opened = "error opening" not in done.said

@@ -13,7 +13,11 @@ RESTARTER = "svc:/system/svc/restarter:default"
 PATIENCE_S = 60.0
 BATCH_PATIENCE_S = 300.0
 
-DISABLED, OFFLINE, ONLINE, DEGRADED, MAINTENANCE = "disabled", "offline", "online", "degraded", "maintenance"
+DISABLED = "disabled"
+OFFLINE = "offline"
+ONLINE = "online"
+DEGRADED = "degraded"
+MAINTENANCE = "maintenance"
 #: What svcs shows for an instance that svc.startd has not taken up; "incomplete" only on Solaris.
 UNFINISHED = ("-", "uninitialized", "incomplete")
 

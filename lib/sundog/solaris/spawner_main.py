@@ -22,7 +22,8 @@ import posix
 import select
 import sys
 
-GROUP, SESSION = b"g", b"s"
+GROUP = b"g"
+SESSION = b"s"
 NUMBER_BYTES = 4
 _DESCRIPTORS = 5
 _CANNOT_EXECUTE = 127

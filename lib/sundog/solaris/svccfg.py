@@ -18,7 +18,8 @@ class BatchFailed(CommandFailed):
 
     def __init__(self, failed: CommandFailed, batch: str) -> None:
         super().__init__(failed.done, failed.remedy)
-        said, lines = failed.done.last_line, batch.splitlines()
+        said = failed.done.last_line
+        lines = batch.splitlines()
         place = _PLACE.match(said)
         number = int(place[1]) if place and place[1] else 0
         self.said = said[place.end():] if place else said or None

@@ -9,7 +9,10 @@ from typing import Iterable, Mapping, Optional, Sequence, Tuple
 
 _LIBC = ctypes.CDLL(None)
 _ROOM = 1024                            # bytes, more than any of spawn.h's and signal.h's objects has
-_SETPGROUP, _SETSIGDEF, _SETSCHEDULER = 0x02, 0x04, 0x20        # spawn.h of illumos, Solaris and glibc
+# spawn.h of illumos, Solaris and glibc
+_SETPGROUP = 0x02
+_SETSIGDEF = 0x04
+_SETSCHEDULER = 0x20
 
 
 def posix_spawn(path: str, argv: Sequence[str], environment: Mapping[str, str], *, ends: Sequence[Optional[int]],

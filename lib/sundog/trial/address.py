@@ -38,7 +38,8 @@ def free_network(present: Sequence[ipadm.AddressObject]) -> str:
 
 class Address:
     def __init__(self, host: Host, made: Made) -> None:
-        self.host, self.made = host, made
+        self.host = host
+        self.made = made
 
     @property
     def cidr(self) -> Cidr:

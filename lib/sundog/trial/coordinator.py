@@ -92,7 +92,8 @@ class TrialCoordinator:
     """Each public method is one step of the trial, and raises SundogError if the host does not behave as expected."""
 
     def __init__(self, run: Recorder, made: Made) -> None:
-        self.run, self.made = run, made
+        self.run = run
+        self.made = made
 
     def start(self) -> None:
         """Install a configuration without groups, and start Sundog's services on it."""
@@ -119,7 +120,8 @@ class TrialCoordinator:
 
     def restart(self) -> None:
         """Restart the coordinator, as an upgrade does. The application must keep running."""
-        starts, before = self._starts(), self._incarnation()
+        starts = self._starts()
+        before = self._incarnation()
         self._command(smf.SVCADM, "restart", instances.COORDINATOR)
         self._wait("the coordinator has not restarted", lambda: self._incarnation() != before, SERVICE_TIMEOUT_S)
         self._wait_for_group("online")

@@ -6,7 +6,9 @@ from sundog.errors import SundogError
 from sundog.solaris.run import Done
 from sundog.trial.record import Ended
 
-PASSED, FAILED, SKIPPED = "passed", "failed", "skipped"
+PASSED = "passed"
+FAILED = "failed"
+SKIPPED = "skipped"
 #: What is said of the step that control-C has ended.
 ENDED = "it was ended by the operator"
 
@@ -61,9 +63,12 @@ def carry_out(steps: Sequence[Step], hosts: Sequence[Host], log: Log,
                 found = one.act()
                 said = found if isinstance(found, str) else ""
             except Ended:
-                verdict, said, ended = FAILED, ENDED, True
+                verdict = FAILED
+                said = ENDED
+                ended = True
             except (SundogError, OSError) as error:
-                verdict, said = FAILED, str(error)
+                verdict = FAILED
+                said = str(error)
                 failed += [one.things[0], *dropped(hosts, one.things)]
             outcome = Outcome(one.text, verdict, said, time.monotonic() - begun, tuple(log), ended)
             log.clear()

@@ -29,7 +29,11 @@ class Far:
     """`ended`: has the operator ended the trial here? What runs there is killed then, too."""
 
     def __init__(self, host: str, ssh: str, ended: Callable[[], bool], log: Log) -> None:
-        self.host, self.name, self.ssh, self.ended, self.log = host, host, ssh, ended, log
+        self.host = host
+        self.name = host
+        self.ssh = ssh
+        self.ended = ended
+        self.log = log
         self.heard = b""
         self.told_end = False
         # Control-C at the terminal is for all that runs there: ssh leaves it to us if it begins with that ignored.
@@ -98,7 +102,8 @@ class Served:
     """The other end: does what it is asked for, one after the other."""
 
     def __init__(self, run: Recorder, player: Player) -> None:
-        self.run, self.player = run, player
+        self.run = run
+        self.player = player
         self.requests: "queue.Queue[Optional[Dict[str, Any]]]" = queue.Queue()
 
     def serve(self, source: int, target: int) -> None:

@@ -24,7 +24,8 @@ class Made:
     """Kind of thing -> what it is known by: "pool" -> its GUID, "" until that is known."""
 
     def __init__(self, folder: str = FOLDER) -> None:
-        self.folder, self.path = folder, f"{folder}/made"
+        self.folder = folder
+        self.path = f"{folder}/made"
         self.lock: Optional[int] = None
         self.things: Dict[str, str] = {}
 

@@ -26,7 +26,9 @@ class Player:
     """Every `do_…` takes and returns what JSON can carry, and raises SundogError."""
 
     def __init__(self, run: Recorder, folder: str = FOLDER) -> None:
-        self.run, self.host, self.made = run, Host(run), Made(folder)
+        self.run = run
+        self.host = Host(run)
+        self.made = Made(folder)
         self.pool, self.zone = pool.Pool(self.host, self.made), zone.Zone(self.host, self.made)
         self.address = address.Address(self.host, self.made)
         self.coordinator = coordinator.TrialCoordinator(run, self.made)

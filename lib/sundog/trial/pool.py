@@ -35,7 +35,8 @@ CHUNK = 1 << 20
 
 class Pool:
     def __init__(self, host: Host, made: Made) -> None:
-        self.host, self.made = host, made
+        self.host = host
+        self.made = made
 
     @property
     def guid(self) -> str:

@@ -33,7 +33,8 @@ class Recorder:
 
     def finish(self) -> None:
         """What runs from now on takes things away, and nothing ends it."""
-        self.finishing, self.ended = True, False
+        self.finishing = True
+        self.ended = False
 
     def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None, **more: Any) -> Done:
         """Raises Ended, CommandNotRun."""
@@ -51,5 +52,6 @@ class Recorder:
 
     def take(self) -> List[Done]:
         """What has run since the last call."""
-        taken, self.kept = self.kept, []
+        taken = self.kept
+        self.kept = []
         return taken

@@ -14,7 +14,8 @@ from sundog.trial.standins import StandIns
 OURS = (NAME, "sdtrial")
 #: They tell of the host alone.
 WHOLE = ("uname", "tail")
-MOST_LINES, MOST_LETTERS = 40, 300
+MOST_LINES = 40
+MOST_LETTERS = 300
 #: Listings of all that a host has, the kind of thing that they name, and in which field.
 LISTINGS = (("zoneadm list", "zone", 1, ":"), ("zpool list", "pool", 0, "\t"), ("ipadm show-addr", "link", 0, ":"),
             ("ipadm show-if", "link", 0, ":"), ("dladm show-link", "link", 0, ":"))

@@ -16,7 +16,8 @@ _URL = re.compile(r"\b([a-z][a-z+]*)://([^\s/'\"]+)([^\s'\")]*)")
 
 def _both(pattern: str) -> Pattern[str]:
     """With plain colons, and with escaped ones between plain ones, as ipadm -p prints fields."""
-    plain, escaped = pattern.replace(";", ":"), pattern.replace(";", r"\\:")
+    plain = pattern.replace(";", ":")
+    escaped = pattern.replace(";", r"\\:")
     return re.compile(rf"(?<![\w:\\]){plain}(?![\w:])|(?<![\w\\]){escaped}(?!\w|\\:)")
 
 

@@ -7,7 +7,8 @@ from sundog.trial.course import Host, Step, step
 
 
 def together(here: Host, there: Host, wanted: Wanted) -> List[Step]:
-    do, far = partial(partial, here.do), partial(partial, there.do)
+    do = partial(partial, here.do)
+    far = partial(partial, there.do)
 
     def zone(text: str, *acts: Callable[[], Any]) -> List[Step]:
         return [step(ZONE, text, *acts)] if wanted.brand else []
@@ -49,7 +50,8 @@ def together(here: Host, there: Host, wanted: Wanted) -> List[Step]:
 
 def moving(here: Host, there: Host, wanted: Wanted) -> List[Step]:
     """An address of the network that both are in."""
-    do, far = partial(partial, here.do), partial(partial, there.do)
+    do = partial(partial, here.do)
+    far = partial(partial, there.do)
     place = [step("address zone", "place the address into the zone", do("place"))] if wanted.brand else []
     return [
         step("address", "see on both hosts that nobody has the address", do("make_address", cidr=wanted.address),

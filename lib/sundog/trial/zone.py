@@ -22,7 +22,8 @@ PATH = f"{PLACE}/zone"
 FILE = f"{FOLDER}/zone.cfg"
 PARAMS = resource.Params(ZoneName(NAME), ZoneFile(FILE))
 NOTES = f"{PATH}/root/root/{NAME}"
-INSTALL_S, UNINSTALL_S = 3600.0, 600.0
+INSTALL_S = 3600.0
+UNINSTALL_S = 600.0
 ONLINE_S = 300.0
 LOGS = (f"/var/tmp/{NAME}.*_log.*", f"/var/log/zones/zoneadm.*.{NAME}.*")
 
@@ -60,7 +61,8 @@ def quickest(known: Sequence[str]) -> str:
 
 class Zone:
     def __init__(self, host: Host, made: Made) -> None:
-        self.host, self.made = host, made
+        self.host = host
+        self.made = made
 
     def configure(self, brand_name: str) -> None:
         """Write its file, as one of a cluster's configuration."""

@@ -20,7 +20,9 @@ from sundog.solaris.log import log
 from sundog.solaris.output import printing
 from sundog.witness.server import WitnessServer
 
-OK, AGAIN, MISCONFIGURED = 0, 1, 96
+OK = 0
+AGAIN = 1
+MISCONFIGURED = 96
 CONFIG = "/etc/sundog/witness.yaml"
 NOT_HERE = "name an address of this host: 'ipadm show-addr' or 'ip address' lists them"
 REMEDIES = {errno.EADDRINUSE: "end what listens there, or choose another port",

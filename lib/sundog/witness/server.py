@@ -33,7 +33,9 @@ class Served:
     """One cluster of this witness."""
 
     def __init__(self, name: str, key: bytes, store: WitnessStore) -> None:
-        self.name, self.key, self.store = name, key, store
+        self.name = name
+        self.key = key
+        self.store = store
         self.lock = asyncio.Lock()
         self.connections: Dict[str, "Connection"] = {}  # by node
 
@@ -43,7 +45,8 @@ class WitnessServer:
     witness serves, StoreFailed, OSError."""
 
     def __init__(self, settings: Settings, say: Say) -> None:
-        self.settings, self.say = settings, say
+        self.settings = settings
+        self.say = say
         self.door = Door()
         self.pool = ThreadPoolExecutor(4, thread_name_prefix="store")
         self.clusters: Dict[bytes, Served] = {}
@@ -167,7 +170,9 @@ class WitnessServer:
 
 class Connection:
     def __init__(self, server: WitnessServer, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        self.server, self.reader, self.writer = server, reader, writer
+        self.server = server
+        self.reader = reader
+        self.writer = writer
         self.peer = caller(writer)
         self.served: Optional[Served] = None
         self.name = ""

@@ -79,7 +79,8 @@ class WitnessStore:
                 raise self._damaged(f"both copies of {writer}'s block are damaged")
             return
         number, block, side = max(found)
-        self._blocks[writer], self._sides[writer] = block, 1 - side
+        self._blocks[writer] = block
+        self._sides[writer] = 1 - side
         self._number = max(self._number, number)
 
     def _damaged(self, what: str) -> ConfigProblem:
@@ -106,7 +107,8 @@ class WitnessStore:
             raise StoreFailed(f"{MOST_WRITERS} nodes have blocks here already",
                               f"where some are of nodes that are gone: while the other votes are a majority, remove "
                               f"{self.folder} and start the witness again")
-        number, side = self._number + 1, self._sides.get(writer, 0)
+        number = self._number + 1
+        side = self._sides.get(writer, 0)
         raw = _HEAD.pack(_MAGIC, number, len(block), _digest(number, block)) + block
         try:
             file = self._open(writer)
@@ -115,7 +117,9 @@ class WitnessStore:
             os.fdatasync(file)
         except OSError as error:
             raise StoreFailed(f"{self.folder}: {error.strerror}", to_look_at(self.folder)) from None
-        self._number, self._blocks[writer], self._sides[writer] = number, block, 1 - side
+        self._number = number
+        self._blocks[writer] = block
+        self._sides[writer] = 1 - side
 
     def cleared(self) -> "WitnessStore":
         """An empty store with a new life in place of this one, whose folder is set aside. Raises StoreFailed."""
@@ -132,7 +136,8 @@ class WitnessStore:
         return Kept(self.life, self._number, dict(self._blocks))
 
     def close(self) -> None:
-        files, self._files = self._files, {}
+        files = self._files
+        self._files = {}
         for file in files.values():
             os.close(file)
 

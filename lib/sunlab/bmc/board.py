@@ -22,8 +22,14 @@ from sunlab.lab import ENTER
 from sunlab.places import Places
 from sunlab.spec import Spec
 
-_END_OF_MESSAGE, _END_OF_COMMAND, _ESCAPE = 0xA0, 0xA1, 0xAA
-_VERSION, _CAPABILITIES, _POWEROFF, _RESET, _BUTTON = 0xFF, 0x08, 0x03, 0x04, 0x09
+_END_OF_MESSAGE = 0xA0
+_END_OF_COMMAND = 0xA1
+_ESCAPE = 0xAA
+_VERSION = 0xFF
+_CAPABILITIES = 0x08
+_POWEROFF = 0x03
+_RESET = 0x04
+_BUTTON = 0x09
 #: Protocol version 1; the board can be switched off (1) and reset (2), and has a power button (20h).
 _HELLO = bytes((_VERSION, 1, _END_OF_COMMAND, _CAPABILITIES, 0x01 | 0x02 | 0x20, _END_OF_COMMAND))
 
@@ -113,7 +119,8 @@ def run(lab: str, node: str) -> None:
     folder = places.node(node) / "bmc"
     folder.mkdir(exist_ok=True)
     (places.node(node) / "bmc.pid").write_text(str(os.getpid()))
-    chassis, name = Chassis(places, node), network.bmc(node)
+    chassis = Chassis(places, node)
+    name = network.bmc(node)
     listen_for_program(folder / "board", chassis)
     group = cgroups.make(places.client_cgroup(name))
     cgroups.kill(group)         # of a controller whose board has been killed

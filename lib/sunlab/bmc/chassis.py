@@ -16,7 +16,8 @@ class Chassis:
     """One node's. Its calls may come from several threads; one acts at a time."""
 
     def __init__(self, places: Places, node: str) -> None:
-        self.places, self.node = places, node
+        self.places = places
+        self.node = node
         self._one = threading.Lock()
 
     def is_on(self) -> bool:

@@ -134,7 +134,8 @@ class Server(http.server.ThreadingHTTPServer):
 
 def certificate(folder: Path, node: str) -> Tuple[Path, Path]:
     """A key and a certificate signed by it, made once."""
-    key, cert = folder / "bmc.key", folder / "bmc.crt"
+    key = folder / "bmc.key"
+    cert = folder / "bmc.crt"
     if not cert.exists():
         kind = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "3650"]
         subprocess.run(["openssl", "req", "-x509", *kind, "-subj", f"/CN={node}-bmc", "-keyout", str(key),

@@ -38,7 +38,9 @@ def control(socket: Path) -> str:
 
 def prepare(folder: Path, node: NodeSpec, bmc: BmcSpec) -> Sequence[str]:
     """Write its files into `folder`; the command that runs it."""
-    program, settings, commands = folder / "chassis_control", folder / "lan.conf", folder / "controller.emu"
+    program = folder / "chassis_control"
+    settings = folder / "lan.conf"
+    commands = folder / "controller.emu"
     program.write_text(control(folder / "board"), encoding="utf-8")
     program.chmod(0o755)
     settings.touch(0o600)

@@ -14,7 +14,8 @@ from sunlab.rbac.rights import Database, profiles_of
 
 
 def main(argv: list[str]) -> int:
-    user, database = argv[0], load()
+    user = argv[0]
+    database = load()
     try:
         group = grp.getgrgid(pwd.getpwnam(user).pw_gid).gr_name
     except KeyError:

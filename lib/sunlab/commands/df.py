@@ -68,7 +68,9 @@ def unwanted(one: table.Mounted, said: dict[str, str]) -> str:
 
 def show(mounts: list[table.Mounted], said: dict[str, str]) -> int:
     """Rows, the header before the first; how many could not be asked."""
-    posix, errors, headed = platform.here().df_posix, 0, False
+    posix = platform.here().df_posix
+    errors = 0
+    headed = False
     for one in mounts:
         if "-n" in said and not {"-h", "-k", "-t", "-b", "-e"} & set(said):
             sys.stdout.write(f"{one.point:<19}: {one.kind:<8}\n")

@@ -64,7 +64,8 @@ def faulty(argv: list[str]) -> int:
 
 
 def details(fault: log.Fault) -> str:
-    base, smf = platform.here().messages, fault.kind == log.SMF_CLASS
+    base = platform.here().messages
+    smf = fault.kind == log.SMF_CLASS
     resource = fault.resource.replace("svc:/", "svc:///", 1) if smf else fault.resource
     state = "faulted and taken out of service" if smf else "faulted but still in service"
     response = ("The service has been placed into the maintenance state." if smf

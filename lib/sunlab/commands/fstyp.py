@@ -7,11 +7,14 @@ import sys
 from sunlab.fs import superblock
 
 USAGE = "Usage: fstyp [-av] <device>\n"
-NO_MATCH, CANNOT_OPEN, IO = 1, 7, 8
+NO_MATCH = 1
+CANNOT_OPEN = 7
+IO = 8
 TEXTS = {NO_MATCH: "no matches", CANNOT_OPEN: "cannot open device", IO: "I/O error"}
 #: A pool's label: 16 KiB into the disk begins a name-value list, whose head says how it is encoded (vdev_label.c), and
 #: which has the pool's state; that of a destroyed pool is 2.
-LABEL_AT, LABEL_SIZE = 16 * 1024, 112 * 1024
+LABEL_AT = 16 * 1024
+LABEL_SIZE = 112 * 1024
 STATE = b"\0\0\0\x05state\0\0\0\0\0\0\x08\0\0\0\x01\0\0\0\0\0\0\0"
 DESTROYED = 2
 

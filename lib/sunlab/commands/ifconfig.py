@@ -22,7 +22,9 @@ class Logical:
     __slots__ = ("name", "family", "one")
 
     def __init__(self, name: str, family: str, one: "Address | None") -> None:
-        self.name, self.family, self.one = name, family, one
+        self.name = name
+        self.family = family
+        self.one = one
 
 
 def logical(present: dict[str, netlink.Link], family: str) -> list[Logical]:
@@ -153,7 +155,9 @@ def unplumb(row: Logical, present: dict[str, netlink.Link]) -> None:
 
 def configure(row: Logical, words: list[str], present: dict[str, netlink.Link]) -> None:
     """Do the words in their order, each on what the one before left. Raises Refused."""
-    name, family, one = row.name, row.family, row.one
+    name = row.name
+    family = row.family
+    one = row.one
     interface = name.partition(":")[0]
     while words:
         word = words[0]

@@ -15,12 +15,14 @@ FORM = "[-n] [-o <field> [-P]] -a|-g|-i|-p|-t"
 def addresses(present: dict[str, netlink.Link]) -> list[dict[str, str]]:
     by_index = {link.index: name for name, link in present.items()}
     where = {held.address: by_index[held.index] for held in netlink.addresses()}
-    rows, known = [], groups.read()
+    rows = []
+    known = groups.read()
     for one in objects.all_addresses(present):
         if one.interface not in known or one.state == "disabled":
             continue
         can = groups.active(known[one.interface], present)
-        up, bound = one.state in ("ok", "inaccessible"), where.get(one.address, "")
+        up = one.state in ("ok", "inaccessible")
+        bound = where.get(one.address, "")
         inbound = bound if up and bound in can else ""
         rows.append({"ADDRESS": one.address, "STATE": "up" if up else "down", "GROUP": one.interface,
                      "INBOUND": inbound, "OUTBOUND": " ".join(can) if inbound else ""})

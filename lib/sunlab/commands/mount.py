@@ -89,20 +89,24 @@ def known_entries() -> list[vfstab.Entry]:
 
 def mount_one(said: dict[str, str], operands: list[str]) -> int:
     """With what vfstab says where the command line does not. Raises Refused."""
-    kind, words = said.get("-F", ""), said.get("-o", "")
+    kind = said.get("-F", "")
+    words = said.get("-o", "")
     special, point = operands if len(operands) == 2 else ("", operands[0])
     if not (kind and words and special):
         found = known_entries()
         entry = vfstab.match(found, special, point, kind)
         if entry is None and not special:
-            special, point = point, ""
+            special = point
+            point = ""
             entry = vfstab.match(found, special, "", kind)
             if entry is None:
                 raise Refused(f"mount: cannot stat {special}\n" if not os.path.exists(special) else
                               "mount: mount point cannot be determined\n" if special.startswith("/dev/") else
                               "mount: special cannot be determined\n", 1 if os.path.exists(special) else 2)
         if entry is not None:
-            kind, special, point = kind or entry.kind, special or entry.special, point or entry.point
+            kind = kind or entry.kind
+            special = special or entry.special
+            point = point or entry.point
             words = words or entry.options
     kind = kind or vfstab.default_kind(special)
     return of_type(kind, special, checked(kind, point), words, said)
@@ -165,7 +169,8 @@ def plain(kind: str, special: str, place: str, chosen: list[str]) -> int:
 
 def mount_all(said: dict[str, str], points: list[str]) -> int:
     """What vfstab has as mounted at boot, or at those mount points; upper ones first. Raises Refused."""
-    kind, status = "" if points else said.get("-F", ""), 0
+    kind = "" if points else said.get("-F", "")
+    status = 0
     found = known_entries()
     chosen = [one for one in found if one.point and one.kind != "swap" and kind in ("", one.kind)
               and (one.point in points if points else one.at_boot == "yes")]

@@ -14,7 +14,8 @@ def main(argv: list[str]) -> int:
     try:
         pairs, operands = getopt.getopt(argv, "F:lr")
     except getopt.GetoptError:
-        pairs, operands = [], ["", ""]
+        pairs = []
+        operands = ["", ""]
     said = dict(pairs)
     if len(operands) > 1 or {"-l", "-r"} <= set(said):
         sys.stderr.write(USAGE)

@@ -27,9 +27,13 @@ where mkfs-options are:
 \t-S print a textual version of the calculated superblock to stdout
 \t-B dump a binary version of the calculated superblock to stdout
 """
-SECTORS, TRACKS, CYLINDERS = 128, 48, 16        # a track, a cylinder, a group
+# a track, a cylinder, a group
+SECTORS = 128
+TRACKS = 48
+CYLINDERS = 16
 SECTOR = 512
-FIRST_BACKUP, PER_GROUP = 32, CYLINDERS * SECTORS * TRACKS + 128
+FIRST_BACKUP = 32
+PER_GROUP = CYLINDERS * SECTORS * TRACKS + 128
 
 
 def main(argv: list[str]) -> int:
@@ -88,7 +92,8 @@ def make(device: str, size: int, said: dict[str, str]) -> int:
     if table.last(table.read(), special=block) and "-N" not in said:
         sys.stderr.write(f"{block} is mounted, can't mkfs\n")
         return 32
-    inode, spare = said.get("-i", "8192"), said.get("-m", "10" if size < 1310720 else "1")
+    inode = said.get("-i", "8192")
+    spare = said.get("-m", "10" if size < 1310720 else "1")
     if "-v" in said:
         sys.stdout.write(f"mkfs -F ufs {'-o N ' if '-N' in said else ''}{device} {size} {SECTORS} {TRACKS} 8192 1024 "
                          f"{CYLINDERS} {spare} 1 {inode} t 0 -1 1 128 n\n")

@@ -14,7 +14,8 @@ def main(argv: list[str]) -> int:
 
     from sunlab.zones import registry
     at = argv.index("-z")
-    zone, rest = argv[at + 1], argv[:at] + argv[at + 2:]
+    zone = argv[at + 1]
+    rest = argv[:at] + argv[at + 2:]
     running = [name for name in registry.index() if name != "global" and registry.running(name)]
     if zone not in ("global", *running):
         sys.stderr.write(f"pgrep: invalid zone name -- {zone}\n")

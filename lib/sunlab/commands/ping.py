@@ -13,7 +13,8 @@ def main(argv: list[str]) -> int:
     if not argv or len(argv) > 2 or len(argv) == 2 and not argv[1].isdigit():
         sys.stderr.write("usage: ping host [timeout]\n")
         return 1
-    host, timeout = argv[0], argv[1] if len(argv) == 2 else "20"
+    host = argv[0]
+    timeout = argv[1] if len(argv) == 2 else "20"
     null = os.open("/dev/null", os.O_RDWR)
     child = os.posix_spawn(REAL, ["ping", "-q", "-n", "-c", "1", "-w", timeout, host], dict(os.environ), file_actions=[
         (os.POSIX_SPAWN_DUP2, null, 1), (os.POSIX_SPAWN_DUP2, null, 2)])

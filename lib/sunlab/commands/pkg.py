@@ -13,7 +13,9 @@ from sunlab.ips.installation import Installation
 from sunlab.ips.manifest import Manifest, PkgError
 from sunlab.ips.repository import Repository
 
-PARTIAL, NOTHING_TO_DO, LOCKED = 3, 4, 7
+PARTIAL = 3
+NOTHING_TO_DO = 4
+LOCKED = 7
 #: The lab has no boot environments, licences to accept, catalogue to refresh or search index.
 WITHOUT_EFFECT = ("deny-new-be", "no-backup-be", "no-index")
 

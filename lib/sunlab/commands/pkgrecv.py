@@ -11,7 +11,8 @@ def receive(argv: List[str]) -> int:
     options, patterns = parse(argv, "ad:s:")
     if "-a" not in options or not patterns:
         raise PkgError("sunlab: only pkgrecv -s SOURCE -a -d ARCHIVE PATTERN… is modelled in this lab", USAGE)
-    repository, target = Repository(required(options, "-s")), Path(required(options, "-d"))
+    repository = Repository(required(options, "-s"))
+    target = Path(required(options, "-d"))
     if target.exists():
         raise PkgError(f"Target archive '{target}' already exists.")
     found = {pattern: [fmri for fmri in repository.fmris() if fmri.matches(pattern)] for pattern in patterns}

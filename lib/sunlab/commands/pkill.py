@@ -49,7 +49,8 @@ def main(argv: list[str]) -> int:
     if "-z" not in argv:
         os.execv(OWN, ["pkill", *argv])
     at = argv.index("-z")
-    zone, rest = argv[at + 1], argv[:at] + argv[at + 2:]
+    zone = argv[at + 1]
+    rest = argv[:at] + argv[at + 2:]
     number = signal.SIGTERM
     if rest[0].startswith("-"):
         number = signal.Signals[f"SIG{rest.pop(0)[1:]}"]

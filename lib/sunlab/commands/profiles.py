@@ -42,7 +42,8 @@ def privileges(database: Database, profile: str) -> str:
 
 
 def long_lines(database: Database, user: str) -> str:
-    text, current = "", ""
+    text = ""
+    current = ""
     for one in commands_of(database, user):
         if one.profile != current:
             current = one.profile

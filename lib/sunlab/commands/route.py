@@ -67,7 +67,8 @@ def get(text: str) -> int:
 
 
 def main(argv: list[str]) -> int:
-    words, persistent = list(argv), False
+    words = list(argv)
+    persistent = False
     while words and words[0] in ("-n", "-p", "-f", "-v", "-q"):
         letter = words.pop(0)
         persistent = persistent or letter == "-p"

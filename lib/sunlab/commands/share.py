@@ -9,7 +9,8 @@ from sunlab.storage import shares, smbserver
 
 USAGE = "usage: share [-F fstype] [-p] [-o optionlist][-d description] [pathname [resourcename]]\n"
 UNUSAGE = "usage: unshare [-F fstype] [-p] [-o optionlist] sharepath\n"
-FAILED, INVALID_PROTOCOL = 32, 13
+FAILED = 32
+INVALID_PROTOCOL = 13
 
 
 def main(argv: list[str]) -> int:
@@ -31,7 +32,8 @@ def main(argv: list[str]) -> int:
         for place, name, _, options, *about in (row for row in shares.rows() if row[2] == kind):
             sys.stdout.write(f"{name:<14.14}  {place}   {options or 'rw'}   \"{''.join(about)}\"  \n")
         return 0
-    place, name = os.path.realpath(operands[0]), (operands[1:] or ["-"])[0]
+    place = os.path.realpath(operands[0])
+    name = (operands[1:] or ["-"])[0]
     if kind == "nfs" and "-p" in said:
         sys.stderr.write("share: sunlab: -p for NFS: not modelled in this lab\n")
         return FAILED
@@ -64,7 +66,8 @@ def objection(table: list[list[str]], kind: str, place: str, name: str) -> str:
     if kind == "smb" or any(row[0] == place for row in table):
         return ""
     for other, *_ in table:
-        below, above = f"{place}/".startswith(f"{other}/"), f"{other}/".startswith(f"{place}/")
+        below = f"{place}/".startswith(f"{other}/")
+        above = f"{other}/".startswith(f"{place}/")
         if (below or above) and os.path.exists(other) and os.stat(other).st_dev == os.stat(place).st_dev:
             return "path is a subpath of share" if below else "path is parent of a share"
     return ""
@@ -74,7 +77,8 @@ def unshare(argv: list[str]) -> int:
     try:
         pairs, operands = getopt.getopt(argv, "?hF:o:p")
     except getopt.GetoptError:
-        pairs, operands = [], []
+        pairs = []
+        operands = []
     said = dict(pairs)
     if len(operands) != 1 or "-o" in said:
         sys.stdout.write(UNUSAGE)

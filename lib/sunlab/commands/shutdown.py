@@ -11,10 +11,14 @@ LAST_S = 60         # before the end the warning comes again
 
 
 def main(argv: "list[str]") -> int:
-    words, grace, level, asks = list(argv), 60, "s", True
+    words = list(argv)
+    grace = 60
+    level = "s"
+    asks = True
     while words and words[0][:1] == "-" and len(words[0]) > 1:
         word = words.pop(0)
-        letter, value = word[1], word[2:]
+        letter = word[1]
+        value = word[2:]
         if letter == "y" and not value:
             asks = False
             continue

@@ -14,7 +14,10 @@ class Call:
     """A command line. `kind`: lu, target, hg or tg, from the subcommand's name."""
 
     def __init__(self, verb: str, kind: str, given: dict[str, str], operand: str) -> None:
-        self.verb, self.kind, self.given, self.operand = verb, kind, given, operand
+        self.verb = verb
+        self.kind = kind
+        self.given = given
+        self.operand = operand
 
 
 def show(rows: dict[str, object], width: int = 18) -> None:
@@ -29,7 +32,8 @@ def guid_of(text: str) -> str:
 
 def device_id(text: str) -> str:
     """As COMSTAR spells it."""
-    form, rest = text[:4], text[4:]
+    form = text[:4]
+    rest = text[4:]
     if form == "iqn." and len(text) <= 223 and all(one.isalnum() or one in "-.:" for one in rest):
         return text.lower()
     if form in ("eui.", "wwn.") and len(rest) == 16 and set(rest.upper()) <= HEX:
@@ -84,7 +88,8 @@ def list_units(host: Comstar, call: Call) -> None:
 
 def switch(host: Comstar, call: Call) -> None:
     """online- and offline-, of a unit or a target."""
-    kernel, on = host.kernel, call.verb == "online"
+    kernel = host.kernel
+    on = call.verb == "online"
     if on and not kernel.stmf:
         raise Refused("STMF service is offline")
     name = guid_of(call.operand) if call.kind == "lu" else device_id(call.operand)
@@ -128,7 +133,8 @@ def members(host: Comstar, kind: str, group: str) -> list[str]:
 
 def change_member(host: Comstar, call: Call) -> None:
     """A name is in one group at most; a second one is refused in the same words as the same one."""
-    name, adds = device_id(call.operand), call.verb == "add"
+    name = device_id(call.operand)
+    adds = call.verb == "add"
     group = members(host, call.kind, call.given["g"])
     if adds and any(name in other for other in host.kept.groups[call.kind].values()):
         raise Refused(f"{call.operand}: already exists")
@@ -152,7 +158,8 @@ def list_groups(host: Comstar, call: Call) -> None:
 def add_view(host: Comstar, call: Call) -> None:
     """The unit need not be registered. Two views meet where both their groups do (lun_map.c, stmf_add_view_entry)."""
     guid = guid_of(call.operand)
-    hosts, targets = call.given.get("h", ALL), call.given.get("t", ALL)
+    hosts = call.given.get("h", ALL)
+    targets = call.given.get("t", ALL)
     for kind, group in (("hg", hosts), ("tg", targets)):
         if group != ALL and group not in host.kept.groups[kind]:
             raise Refused(f"invalid {TITLES[kind].lower()} group")

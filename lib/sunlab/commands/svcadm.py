@@ -15,7 +15,8 @@ def main(argv: list[str]) -> int:
     if status or not words:
         return status
     after = argv[argv.index(words[0]) + 1:]
-    letters, limit = "", None
+    letters = ""
+    limit = None
     while after and after[0][:1] == "-":
         option = after.pop(0)[1:]
         valued = "cT" if words[0] == "disable" else "T"
@@ -27,7 +28,8 @@ def main(argv: list[str]) -> int:
     if "s" not in letters:
         return status
     if words[0] == "goals":
-        words, after = ["enable"], ["svc:/milestone/goals:default"]
+        words = ["enable"]
+        after = ["svc:/milestone/goals:default"]
     elif words[0] == "mark":
         words = [after.pop(0)]
     deadline = None if limit is None else time.monotonic() + limit

@@ -91,7 +91,8 @@ def one(pairs: dict[str, list[str]], name: str) -> str:
 
 
 def manifest(pairs: dict[str, list[str]]) -> str:
-    name, script = one(pairs, "service-name"), one(pairs, "rc-script")
+    name = one(pairs, "service-name")
+    script = one(pairs, "rc-script")
     model = MODELS[one(pairs, "model") or "transient"]
     if bool(script) == bool(one(pairs, "start-method")):
         raise Wrong("a manifest needs either start-method or rc-script")
@@ -102,7 +103,8 @@ def manifest(pairs: dict[str, list[str]]) -> str:
         path, _, level = script.rpartition(":")
         if not path or level not in RUN_LEVELS:
             raise Wrong(f"rc-script is script:runlevel with a run level of {', '.join(RUN_LEVELS)}, not {script!r}")
-        start, stop = f"{path} start", one(pairs, "stop-method") or f"{path} stop"
+        start = f"{path} start"
+        stop = one(pairs, "stop-method") or f"{path} stop"
         needs = dependent(name.replace("/", "_"), f"svc:/milestone/{RUN_LEVELS[level]}")
     methods = [line for kind, command in (("start", start), ("stop", stop),
                                           ("refresh", one(pairs, "refresh-method") or ":true"))
@@ -149,7 +151,8 @@ def method(name: str, command: str) -> list[str]:
 
 def instance(pairs: dict[str, list[str]]) -> list[str]:
     inside = groups(pairs.get("instance-property", []), 12)
-    enabled, name = one(pairs, "enabled") or "true", quoteattr(one(pairs, "instance-name") or "default")
+    enabled = one(pairs, "enabled") or "true"
+    name = quoteattr(one(pairs, "instance-name") or "default")
     start = f'        <instance enabled="{enabled}" name={name}'
     return [start + ">", *inside, "        </instance>"] if inside else [start + "/>"]
 
@@ -160,7 +163,8 @@ def groups(texts: list[str], indent: int, kind: str = "application") -> list[str
     for text in texts:
         group, *rest = text.split(":", 3)
         sorted_.setdefault(group, []).append(rest)
-    lines, space = [], " " * indent
+    lines = []
+    space = " " * indent
     for group, properties in sorted_.items():
         lines.append(f'{space}<property_group type="{kind}" name={quoteattr(group)}>')
         lines += [f"{space}    <propval type={quoteattr(type_)} name={quoteattr(name)} value={quoteattr(value)}/>"

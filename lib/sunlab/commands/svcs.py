@@ -14,7 +14,8 @@ def main(argv: list[str]) -> int:
 
 def flags(argv: list[str]) -> str:
     """The letters of the options, without their values."""
-    letters, at = "", 0
+    letters = ""
+    at = 0
     while at < len(argv) and argv[at][:1] == "-":
         for number, letter in enumerate(argv[at][1:], 2):
             letters += letter

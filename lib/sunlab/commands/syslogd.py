@@ -14,7 +14,9 @@ import time
 from sunlab.syslog import conf
 from sunlab.syslog.message import Message, parse
 
-DOOR, CONF, PID = "/dev/log", "/etc/syslog.conf", "/run/syslog.pid"
+DOOR = "/dev/log"
+CONF = "/etc/syslog.conf"
+PID = "/run/syslog.pid"
 PORT = 514
 
 
@@ -55,7 +57,8 @@ def read() -> list[conf.Rule]:
         with open(CONF, encoding="utf-8") as file:
             found, problems = conf.rules(file.read())
     except OSError as problem:
-        found, problems = [], [f"syslogd: {CONF}: {problem.strerror}"]
+        found = []
+        problems = [f"syslogd: {CONF}: {problem.strerror}"]
     for problem_line in problems:
         sys.stderr.write(problem_line + "\n")
     return found

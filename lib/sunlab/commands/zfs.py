@@ -7,7 +7,8 @@ from sunlab.storage import datasets, shares
 
 
 def main(argv: list[str]) -> int:
-    verb, names = argv[0], argv[1:]
+    verb = argv[0]
+    names = argv[1:]
     if names != ["-a"] and (len(names) != 1 or names[0].startswith("-")):
         sys.stderr.write(f"zfs: sunlab: {verb} {' '.join(names)}: not modelled in this lab\n")
         return 1

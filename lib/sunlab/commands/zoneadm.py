@@ -31,10 +31,12 @@ def target(words: list[str]) -> tuple[str, str, list[str]]:
     """The zone's name or uuid that is asked for, and what follows."""
     name = uuid = ""
     while words and words[0][:2] in ("-z", "-u"):
-        letter, given = words[0][1], words[0][2:]
+        letter = words[0][1]
+        given = words[0][2:]
         words = words[1:]
         if not given:
-            given, words = (words[0] if words else ""), words[1:]
+            given = words[0] if words else ""
+            words = words[1:]
         name, uuid = (given, uuid) if letter == "z" else (name, given)
     return name, uuid, words
 
@@ -43,7 +45,8 @@ def main(argv: list[str]) -> int:
     name, uuid, words = target(argv)
     if not words or words[0] in ("-?", "-h") or words[0] not in (*SHORT, *PRIVATE):
         return usage()
-    verb, rest = words[0], words[1:]
+    verb = words[0]
+    rest = words[1:]
     if verb == "help":
         sys.stdout.write("".join(f"{text}\n" for text in SHORT.values()))
         return 0

@@ -20,8 +20,10 @@ class Reader:
     """Feeds lines to a session and says what is wrong with them, with the line of the file where that is known."""
 
     def __init__(self, session: Session, file: str = "") -> None:
-        self.session, self.file = session, file
-        self.line, self.said_of = 0, 0
+        self.session = session
+        self.file = file
+        self.line = 0
+        self.said_of = 0
         self.failed = False
 
     def complain(self, text: str) -> None:
@@ -163,7 +165,8 @@ def main(argv: list[str]) -> int:
     try:
         given, rest = options(argv, "zfR", "r")
     except Usage:
-        given, rest = {}, []
+        given = {}
+        rest = []
     if "z" not in given or "f" in given and rest:
         sys.stderr.write(USAGE)
         return 2

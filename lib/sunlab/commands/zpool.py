@@ -16,7 +16,9 @@ OPEN_VOLUMES = "/run/stmf/open"
 
 class Done:
     def __init__(self, status: int, out: str, err: str) -> None:
-        self.status, self.out, self.err = status, out, err
+        self.status = status
+        self.out = out
+        self.err = err
 
     def tell(self) -> int:
         sys.stdout.write(self.out)
@@ -281,7 +283,8 @@ def get(argv: list[str]) -> int:
     if wrong:
         return usage("get", f"bad property list: invalid property '{wrong[0]}'")
     pools = operands[1:] or [line for line in run("list", "-H", "-o", "name").out.splitlines() if line]
-    rows, status = [], 0
+    rows = []
+    status = 0
     for pool in pools:
         done = run("get", ",".join([p for p in wanted if p in words.KNOWN] or ["health"]), pool)
         sys.stderr.write(done.err)
@@ -300,7 +303,8 @@ def one_property(pool: str, prop: str, told: dict[str, list[str]], exact: bool) 
     elif prop in words.KNOWN:
         value, source = (told[prop] + ["-"])[:2]
     else:
-        value, source = words.NEWER[prop], "-"
+        value = words.NEWER[prop]
+        source = "-"
     return {"name": pool, "property": prop, "value": words.exact(prop, value) if exact else value, "source": source}
 
 
@@ -327,7 +331,8 @@ def status(argv: list[str]) -> int:
 def set_(argv: list[str]) -> int:
     if not platform.here().multihost or len(argv) != 2 or not argv[0].startswith("multihost="):
         return run("set", *argv).tell()
-    value, pool = argv[0].partition("=")[2], argv[1]
+    value = argv[0].partition("=")[2]
+    pool = argv[1]
     told = run("list", "-H", "-o", "guid", pool)
     if told.status:
         return told.tell()

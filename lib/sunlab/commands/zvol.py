@@ -11,7 +11,8 @@ SYNC = ("standard", "always", "disabled")
 
 def answer(argv: list[str]) -> tuple[int, str]:
     """Status and words."""
-    verb, name = argv[0], argv[-1]
+    verb = argv[0]
+    name = argv[-1]
     if verb == "busy":
         held = comstar.open_in(name)
         return (1, f"cannot destroy '{held[0]}': dataset is busy\n") if held else (0, "")

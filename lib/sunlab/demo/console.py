@@ -12,7 +12,9 @@ from sunlab.demo.shop import NODES, wait_for
 from sunlab.image import INSTALLED
 from sunlab.lab import Lab
 
-OFFICE, USER, PORT = "office", "demo", 3123
+OFFICE = "office"
+USER = "demo"
+PORT = 3123
 ON_A_NODE = """listen: 0.0.0.0:3123
 tokens:
   office: {file: /etc/sundog/office.token, access: console}
@@ -52,7 +54,8 @@ def set_password(lab: Lab, node: str, user: str, password: str) -> None:
 
 def start_consoles(lab: Lab, cluster: str, nodes: Sequence[str]) -> None:
     """On these nodes, and on the office, which shows the cluster through them."""
-    token, certificates = secrets.token_hex(32), ""
+    token = secrets.token_hex(32)
+    certificates = ""
 
     def start(node: str, settings: str) -> None:
         write(lab, node, "/etc/sundog/office.token", token)

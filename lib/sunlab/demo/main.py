@@ -191,7 +191,8 @@ def play(options: argparse.Namespace) -> int:
         shutil.rmtree(folder)
         print(f"demo: {problem}", file=sys.stderr)
         return 3
-    demo, invitation = Demo(lab, folder), ""
+    demo = Demo(lab, folder)
+    invitation = ""
     try:
         for node in NODES:
             lab.wait_booted(node, 60)

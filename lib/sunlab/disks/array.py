@@ -17,7 +17,8 @@ from sunlab.disks.lun import Lun
 from sunlab.places import Places
 from sunlab.spec import Spec
 
-TGTD, TGTADM = "/usr/sbin/tgtd", "/usr/sbin/tgtadm"
+TGTD = "/usr/sbin/tgtd"
+TGTADM = "/usr/sbin/tgtadm"
 NAME = "iqn.2026-01.lab.sundog"
 READY_S = 10.0
 #: Joins the control group whose cgroup.procs is named next, and leaves the caller's session.

@@ -13,7 +13,10 @@ class Fault:
     """
 
     def __init__(self, delay_s: float = 0.0, fails: bool = False, volatile: bool = False, loses: bool = False) -> None:
-        self.delay_s, self.fails, self.volatile, self.loses = delay_s, fails, volatile, loses
+        self.delay_s = delay_s
+        self.fails = fails
+        self.volatile = volatile
+        self.loses = loses
 
     @property
     def hangs(self) -> bool:

@@ -13,15 +13,28 @@ import struct
 from typing import Callable, Dict, List, Optional
 
 PORT = 3260
-NOP_OUT, COMMAND, LOGIN, DATA_OUT = 0x00, 0x01, 0x03, 0x05
-NOP_IN, RESPONSE, LOGIN_RESPONSE, DATA_IN, R2T = 0x20, 0x21, 0x23, 0x25, 0x31
-IMMEDIATE, FINAL, READS, WRITES, SIMPLE, HAS_STATUS = 0x40, 0x80, 0x40, 0x20, 0x01, 0x01
+NOP_OUT = 0x00
+COMMAND = 0x01
+LOGIN = 0x03
+DATA_OUT = 0x05
+NOP_IN = 0x20
+RESPONSE = 0x21
+LOGIN_RESPONSE = 0x23
+DATA_IN = 0x25
+R2T = 0x31
+IMMEDIATE = 0x40
+FINAL = 0x80
+READS = 0x40
+WRITES = 0x20
+SIMPLE = 0x01
+HAS_STATUS = 0x01
 #: From the operational stage of a login straight to the full feature phase.
 TRANSIT = 0x80 | 1 << 2 | 3
 NOBODY = 0xFFFFFFFF
 HEADER = 48
 #: What a target takes in one PDU unless it says more, and what it may send us.
-SEGMENT, ROOM = 8192, 1 << 18
+SEGMENT = 8192
+ROOM = 1 << 18
 KEYS = {"SessionType": "Normal", "HeaderDigest": "None", "DataDigest": "None", "InitialR2T": "Yes",
         "ImmediateData": "Yes", "MaxRecvDataSegmentLength": str(ROOM), "FirstBurstLength": str(SEGMENT),
         "MaxBurstLength": str(ROOM), "MaxConnections": "1", "MaxOutstandingR2T": "1", "ErrorRecoveryLevel": "0"}
@@ -31,12 +44,18 @@ class Answer:
     """Of a SCSI command: `status` as SAM-5 has it, or None when the session failed."""
 
     def __init__(self, status: Optional[int], data: bytes = b"", sense: bytes = b"") -> None:
-        self.status, self.data, self.sense = status, data, sense
+        self.status = status
+        self.data = data
+        self.sense = sense
 
 
 class Command:
     def __init__(self, lun: int, cdb: bytes, out: bytes, room: int, done: Callable[[Answer], None]) -> None:
-        self.lun, self.cdb, self.out, self.room, self.done = lun, cdb, out, room, done
+        self.lun = lun
+        self.cdb = cdb
+        self.out = out
+        self.room = room
+        self.done = done
         self.data = bytearray()
 
 
@@ -44,13 +63,17 @@ class Session:
     """With `target` (its name) at `address`, as initiator `name`. `poll` is told what to wait for."""
 
     def __init__(self, address: str, target: str, name: str, poll: "select.poll") -> None:
-        self.address, self.target, self.name, self.poll = address, target, name, poll
+        self.address = address
+        self.target = target
+        self.name = name
+        self.poll = poll
         self.socket: Optional[socket.socket] = None
         self.ready = False                              # in the full feature phase
         self._tags = itertools.count(1)
         self._waiting: List[Command] = []               # for the login
         self._running: Dict[int, Command] = {}
-        self._in, self._out = bytearray(), bytearray()
+        self._in = bytearray()
+        self._out = bytearray()
         self._command_sn = self._status_sn = 0
 
     def do(self, lun: int, cdb: bytes, out: bytes, room: int, done: Callable[[Answer], None]) -> None:
@@ -103,10 +126,12 @@ class Session:
             except KeyError:
                 pass                    # nothing was waited for yet
             self.socket.close()
-        self.socket, self.ready = None, False
+        self.socket = None
+        self.ready = False
         self._in.clear()
         self._out.clear()
-        lost, self._waiting = [*self._running.values(), *self._waiting], []
+        lost = [*self._running.values(), *self._waiting]
+        self._waiting = []
         self._running.clear()
         for command in lost:
             command.done(Answer(None))
@@ -170,14 +195,16 @@ class Session:
             end = HEADER + length + -length % 4
             if len(self._in) < end:
                 return
-            packet, data = bytes(self._in[:HEADER]), bytes(self._in[HEADER:HEADER + length])
+            packet = bytes(self._in[:HEADER])
+            data = bytes(self._in[HEADER:HEADER + length])
             del self._in[:end]
             self._take(packet, data)
             if self.socket is None:
                 return
 
     def _take(self, packet: bytes, data: bytes) -> None:
-        kind, tag = packet[0] & 0x3F, int.from_bytes(packet[16:20], "big")
+        kind = packet[0] & 0x3F
+        tag = int.from_bytes(packet[16:20], "big")
         if kind == R2T:
             self._send_data(packet)
         elif kind == DATA_IN:
@@ -199,7 +226,8 @@ class Session:
         if packet[36] != 0 or packet[1] & TRANSIT != TRANSIT:
             raise ConnectionRefusedError(f"login refused: {packet[36]:#x} {packet[37]:#x}")
         self.ready = True
-        waiting, self._waiting = self._waiting, []
+        waiting = self._waiting
+        self._waiting = []
         for command in waiting:
             self._send_command(command)
 

@@ -18,8 +18,12 @@ from sunlab.disks.iscsi import Answer, Session
 #: In the node; sgio.c connects to it once for each open of a disk.
 SOCKET = "/run/sunlab-scsi"
 BLOCK = 512
-GOOD, CHECK_CONDITION, RESERVATION_CONFLICT = 0x00, 0x02, 0x18
-READ_16, WRITE_16, SYNCHRONIZE = 0x88, 0x8A, 0x35
+GOOD = 0x00
+CHECK_CONDITION = 0x02
+RESERVATION_CONFLICT = 0x18
+READ_16 = 0x88
+WRITE_16 = 0x8A
+SYNCHRONIZE = 0x35
 UNIT_ATTENTION = 6
 #: Name of the disk, command, its length, whether it writes (else reads), bytes that it gives at most; then its data.
 ASKED = struct.Struct("=32s16sBBHI")
@@ -44,7 +48,9 @@ class Unit:
     """One logical unit, as the node's disk driver uses it."""
 
     def __init__(self, lun: Lun, session: Session, size: int) -> None:
-        self.number, self.session, self.size = lun.number, session, size
+        self.number = lun.number
+        self.session = session
+        self.size = size
 
     def carry_out(self, request: wire.Request, reply: Reply) -> None:
         """A READ, WRITE or FSYNC of the node."""
@@ -112,7 +118,8 @@ class Caller:
 
     def tell(self, answer: Answer) -> None:
         status = LOST if answer.status is None else answer.status
-        sense, data = answer.sense[:252], answer.data[:LARGEST]
+        sense = answer.sense[:252]
+        data = answer.data[:LARGEST]
         try:
             self.connection.send(TOLD.pack(status, len(sense), 0, len(data)) + sense + data)
         except OSError:

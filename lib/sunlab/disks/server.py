@@ -33,7 +33,8 @@ FLAGS = wire.ASYNC_READ | wire.BIG_WRITES | wire.ASYNC_DIO
 OPENED = struct.pack("<QII", 0, wire.FOPEN_DIRECT_IO | wire.FOPEN_PARALLEL_DIRECT_WRITES, 0)
 ATTRIBUTES_LAST_S = 3600
 #: What a pool keeps free at the start of a disk (vdev_impl.h), and in a block with its own checksum (zio_checksum.h).
-LABELS, SEALED = 4 << 20, struct.pack("<Q", 0x210DA7AB10C7A11)
+LABELS = 4 << 20
+SEALED = struct.pack("<Q", 0x210DA7AB10C7A11)
 MEDIUM = (wire.READ, wire.WRITE, wire.FSYNC)
 
 
@@ -45,7 +46,8 @@ class Disk:
 
     def __init__(self, image: str, fault: Fault = OK, unit: luns.Unit | None = None) -> None:
         self.descriptor = os.open(image, os.O_RDWR | os.O_CLOEXEC)
-        self.fault, self.unit = fault, unit
+        self.fault = fault
+        self.unit = unit
         self.cached: list[tuple[int, bytes]] = []
 
     def write(self, data: memoryview, offset: int) -> int:
@@ -65,13 +67,19 @@ class Waiting:
     can be unmounted."""
 
     def __init__(self, disk: Disk, mount: wire.Mount | None, act: Callable[[], None], due: float) -> None:
-        self.disk, self.mount, self.act, self.due = disk, mount, act, due
+        self.disk = disk
+        self.mount = mount
+        self.act = act
+        self.due = due
 
 
 class Server:
     def __init__(self, disks: dict[str, Disk], door: socket.socket, poll: select.poll,
                  commands: socket.socket | None = None, sessions: Collection[Session] = ()) -> None:
-        self.disks, self.door, self.commands, self.sessions = disks, door, commands, sessions
+        self.disks = disks
+        self.door = door
+        self.commands = commands
+        self.sessions = sessions
         self.mounts: dict[int, tuple[Disk, wire.Mount]] = {}
         self.callers: dict[int, luns.Caller] = {}
         self.waiting: list[Waiting] = []

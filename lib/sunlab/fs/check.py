@@ -9,8 +9,15 @@ import sys
 from sunlab import spawn
 from sunlab.fs import superblock, table, vfstab
 
-OKAY, BAD_USE, NEEDS_CHECK, MOUNTED, NO_STAT, FOUND_ERRORS, FATAL = 0, 1, 32, 33, 34, 36, 39
-DSK, RDSK = "/dev/dsk/", "/dev/rdsk/"
+OKAY = 0
+BAD_USE = 1
+NEEDS_CHECK = 32
+MOUNTED = 33
+NO_STAT = 34
+FOUND_ERRORS = 36
+FATAL = 39
+DSK = "/dev/dsk/"
+RDSK = "/dev/rdsk/"
 E2FSCK = "/usr/sbin/e2fsck"
 PHASES = ("1 - Check Blocks and Sizes", "2 - Check Pathnames", "3a - Check Connectivity", "3b - Verify Shadows/ACLs",
           "4 - Check Reference Counts", "5 - Check Cylinder Groups")
@@ -37,8 +44,12 @@ class Check:
     """One file system's. `answer`: no, yes, or empty to ask."""
 
     def __init__(self, special: str, answer: str, sanity: bool, preen: bool, force: bool) -> None:
-        self.answer, self.sanity, self.preen, self.force = answer, sanity, preen, force
-        self.given, self.device = special, special
+        self.answer = answer
+        self.sanity = sanity
+        self.preen = preen
+        self.force = force
+        self.given = special
+        self.device = special
 
     def run(self) -> int:
         try:
@@ -161,12 +172,15 @@ class Check:
         if status >= 8:
             raise self.end(FATAL, said)
         counted = sums_of(said, found.block_kb)
-        corrupt, modified = bool(status & 4), False
+        corrupt = bool(status & 4)
+        modified = False
         if corrupt:
             say("".join(f"{line}\n" for line in own_words(said, self.device)))
             if self.ask("SALVAGE"):
                 status, said = spawn.run([E2FSCK, "-fy", self.device])
-                corrupt, modified, counted = status > 2, True, sums_of(said, found.block_kb)
+                corrupt = status > 2
+                modified = True
+                counted = sums_of(said, found.block_kb)
         if corrupt:
             say("FILESYSTEM MAY STILL BE INCONSISTENT.\n")
         elif not modified and not found.okay and self.ask("FILE SYSTEM STATE IN SUPERBLOCK IS WRONG; FIX"):
@@ -185,7 +199,8 @@ def sums_of(said: str, block_kb: int) -> str:
     words = next((line for line in reversed(said.splitlines()) if " files (" in line), "").rpartition(": ")[2].split()
     if len(words) < 5:
         return ""
-    files, blocks = words[0].split("/")[0], words[4].split("/")
+    files = words[0].split("/")[0]
+    blocks = words[4].split("/")
     used = int(blocks[0]) * block_kb
     free = int(blocks[1]) * block_kb - used
     return (f"{max(int(files) - 9, 0)} files, {used} used, {free} free "

@@ -16,8 +16,10 @@ from sunlab import linux
 from sunlab.disks import server, wire
 
 CONTROL = os.makedev(10, 237)
-GET_FREE, CONFIGURE = 0x4C82, 0x4C0A
-READ_ONLY, AUTOCLEAR = 1, 4
+GET_FREE = 0x4C82
+CONFIGURE = 0x4C0A
+READ_ONLY = 1
+AUTOCLEAR = 4
 SECTOR = 512
 #: struct loop_config up to the file's name: fd, block size; five numbers of loop_info64; three more and its flags.
 CONFIG = struct.Struct("<IIQQQQQIIII64s")

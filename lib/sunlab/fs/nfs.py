@@ -21,14 +21,18 @@ from sunlab.nfs import rpc, v3
 from sunlab.nfs.client import Client
 from sunlab.nfs.xdr import numbers, opaque
 
-FAILED, AGAIN = 33, 32
-FIRST_DELAY_S, LAST_DELAY_S = 5, 120
+FAILED = 33
+AGAIN = 32
+FIRST_DELAY_S = 5
+LAST_DELAY_S = 120
 PLAIN = ("quota", "noquota", "soft", "hard", "semisoft", "grpid", "nosub", "intr", "nointr", "bg", "fg", "noac",
          "nocto", "llock", "posix", "noprint", "largefiles", "public", "forcedirectio", "noforcedirectio", "xattr",
          "noxattr")
 COUNTED = ("port", "rsize", "wsize", "timeo", "retrans", "actimeo", "acregmin", "acregmax", "acdirmin", "acdirmax",
            "retry", "vers")
-TIMEOUT_TENTHS, RETRANSMISSIONS, RETRIES = 600, 5, 10000
+TIMEOUT_TENTHS = 600
+RETRANSMISSIONS = 5
+RETRIES = 10000
 GROUP = "/system/contract/nfs"
 PR_SET_NAME = 15
 
@@ -62,7 +66,8 @@ def mount(special: str, place: str, words: list[str], overlay: bool, quiet: bool
             return failed.status
         return 0
 
-    status, tries = once(), counts.get("retry", RETRIES)
+    status = once()
+    tries = counts.get("retry", RETRIES)
     return again(place, once, tries, "bg" in words) if status == AGAIN and tries else status
 
 
@@ -97,7 +102,8 @@ def split(special: str) -> tuple[str, str]:
 
 def sorted_out(special: str, place: str, words: list[str], quiet: bool) -> tuple[list[str], dict[str, int]]:
     """The options that are kept in mnttab, and those with a number. Raises Failed."""
-    kept, counts = [], {}
+    kept = []
+    counts = {}
     for word in words:
         name = word.partition("=")[0]
         if name in COUNTED:

@@ -6,10 +6,13 @@ from __future__ import annotations
 import os
 import struct
 
-AT, SIZE = 1024, 1024
+AT = 1024
+SIZE = 1024
 MAGIC = 0xEF53
-VALID, ERRORS = 1, 2
-HAS_JOURNAL, RECOVER = 4, 4
+VALID = 1
+ERRORS = 2
+HAS_JOURNAL = 4
+RECOVER = 4
 
 
 class Superblock:

@@ -20,8 +20,14 @@ class Mounted:
 
     def __init__(self, special: str, point: str, kind: str, options: str, time: int, device: int, place: str,
                  number: str) -> None:
-        self.special, self.point, self.kind, self.options, self.time = special, point, kind, options, time
-        self.device, self.place, self.number = device, place, number
+        self.special = special
+        self.point = point
+        self.kind = kind
+        self.options = options
+        self.time = time
+        self.device = device
+        self.place = place
+        self.number = number
 
     @property
     def read_only(self) -> bool:

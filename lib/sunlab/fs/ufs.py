@@ -13,7 +13,8 @@ import time
 from sunlab import linux, spawn
 from sunlab.fs import loop, options, superblock, table
 
-DSK, RDSK = "/dev/dsk/", "/dev/rdsk/"
+DSK = "/dev/dsk/"
+RDSK = "/dev/rdsk/"
 REFUSED = 32
 KNOWN = ("dfratime", "nodfratime", "forcedirectio", "noforcedirectio", "global", "noglobal", "intr", "nointr",
          "largefiles", "nolargefiles", "logging", "nologging", "noatime", "nosec", "quota", "noquota", "rq", "xattr",

@@ -1,15 +1,23 @@
 """Numbers and columns of df(8) (cmd/fs.d/df.c). Pure. XPG4's are those of Solaris 11.4."""
 from __future__ import annotations
 
-SPECIAL, POINT, DEVICE, BLOCKS, CAPACITY = 20, 19, 18, 8, 9
+SPECIAL = 20
+POINT = 19
+DEVICE = 18
+BLOCKS = 8
+CAPACITY = 9
 
 
 class Space:
     """What statvfs(2) says, in units of `unit` bytes."""
 
     def __init__(self, unit: int, blocks: int, free: int, available: int, files: int, free_files: int) -> None:
-        self.unit, self.blocks, self.free, self.available = unit, blocks, free, available
-        self.files, self.free_files = files, free_files
+        self.unit = unit
+        self.blocks = blocks
+        self.free = free
+        self.available = available
+        self.files = files
+        self.free_files = free_files
 
     @property
     def used(self) -> int:
@@ -30,9 +38,13 @@ class Space:
 
 def scaled(number: int, unit: int) -> str:
     """With one letter, and one decimal below 10."""
-    number, before, letters = number * unit // 1024, 0, "KMGTPE"
+    number = number * unit // 1024
+    before = 0
+    letters = "KMGTPE"
     while number >= 1024 and len(letters) > 1:
-        letters, before, number = letters[1:], number, (number + 512) // 1024
+        letters = letters[1:]
+        before = number
+        number = (number + 512) // 1024
     if before and before // 1024 < 10:
         return f"{before / 1024:2.1f}{letters[0]}"
     return f"{number:4}{letters[0]}"

@@ -11,13 +11,19 @@ class Entry:
 
     def __init__(self, special: str, raw: str, point: str, kind: str, fsck_pass: str, at_boot: str,
                  options: str) -> None:
-        self.special, self.raw, self.point, self.kind = special, raw, point, kind
-        self.fsck_pass, self.at_boot, self.options = fsck_pass, at_boot, options
+        self.special = special
+        self.raw = raw
+        self.point = point
+        self.kind = kind
+        self.fsck_pass = fsck_pass
+        self.at_boot = at_boot
+        self.options = options
 
 
 def entries(text: str) -> tuple[list[Entry], list[tuple[str, str]]]:
     """Those of a vfstab; and of lines with too few or too many fields: their first field, and which it is."""
-    found, wrong = [], []
+    found = []
+    wrong = []
     for line in text.splitlines():
         words = line.split()
         if not words or words[0].startswith("#"):

@@ -41,7 +41,8 @@ def ask(name: str, place: str) -> int:
     import _socket
     server = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
     server.connect(SOCKET)
-    spec, where = name.encode(), place.encode()
+    spec = name.encode()
+    where = place.encode()
     server.sendall(struct.pack("=i4xIIiI8x", MOUNT, len(spec), len(where), 0, 0) + spec + where)
     answer = server.recv(4)
     server.close()

@@ -31,7 +31,8 @@ class Difference(NamedTuple):
 class Installation:
     def __init__(self, root: Path = Path("/")) -> None:
         """`root` is that of a node, or a layer that will lie over this machine's root."""
-        self.root, self.folder = root, root / "var/pkg"
+        self.root = root
+        self.folder = root / "var/pkg"
         manifests = (Manifest.parse(path.read_text(encoding="utf-8")) for path in self.folder.glob("installed/*"))
         self.packages = {manifest.fmri.name: manifest for manifest in manifests}
         state = json.loads((self.folder / "state").read_text()) if (self.folder / "state").exists() else {}
@@ -103,7 +104,8 @@ class Installation:
             (self.root / merged(action.get("path"))).unlink(missing_ok=True)
 
     def _make_folder(self, path: str) -> None:
-        folder, parent = self.root / path, os.path.dirname(path)
+        folder = self.root / path
+        parent = os.path.dirname(path)
         if path in self._own_folders and folder.is_dir():
             return
         if path:

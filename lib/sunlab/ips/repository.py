@@ -95,7 +95,8 @@ class Repository:
             names.update(f"file/{action.payload}" for action in self.manifest(fmri).actions if action.payload)
         with tarfile.open(target, "x") as archive:
             for name in sorted(names):
-                content, member = self._read(name), tarfile.TarInfo(name)
+                content = self._read(name)
+                member = tarfile.TarInfo(name)
                 member.size = len(content)
                 archive.addfile(member, io.BytesIO(content))
 

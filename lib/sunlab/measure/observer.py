@@ -65,7 +65,8 @@ class Observer:
             if len(holders) > 1:
                 self.doubles.append((now, what, holders))
         for node in set(last) | set(seen):
-            before, after = last.get(node, frozenset()), seen.get(node, frozenset())
+            before = last.get(node, frozenset())
+            after = seen.get(node, frozenset())
             self.changes += [(now, node, what, True) for what in after - before]
             self.changes += [(now, node, what, False) for what in before - after]
 

@@ -70,7 +70,8 @@ class Poller:
             by = await asyncio.wait_for(ask(host, port, number), PATIENCE_S)
             ok = True
         except (OSError, ValueError, asyncio.TimeoutError) as problem:
-            by, ok = str(problem) or type(problem).__name__, False
+            by = str(problem) or type(problem).__name__
+            ok = False
         line = {"at": at, "done": time.time(), "service": service, "n": number, "ok": ok, "by": by}
         self.out.write(json.dumps(line) + "\n")
         self.out.flush()

@@ -16,7 +16,9 @@ class Group:
     __slots__ = ("name", "members", "standby")
 
     def __init__(self, name: str, members: tuple[str, ...] = (), standby: tuple[str, ...] = ()) -> None:
-        self.name, self.members, self.standby = name, members, standby
+        self.name = name
+        self.members = members
+        self.standby = standby
 
 
 def comma(names: tuple[str, ...]) -> str:

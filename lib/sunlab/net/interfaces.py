@@ -18,7 +18,11 @@ class Interface:
     __slots__ = ("name", "kind", "state", "current", "at_boot", "over")
 
     def __init__(self, name: str, kind: str, state: str, current: str, at_boot: str, over: str) -> None:
-        self.name, self.state, self.current, self.at_boot, self.over = name, state, current, at_boot, over
+        self.name = name
+        self.state = state
+        self.current = current
+        self.at_boot = at_boot
+        self.over = over
         self.kind = kind                    # loopback | ip | ipmp
 
 
@@ -50,12 +54,14 @@ def unplumb(name: str, present: dict[str, netlink.Link]) -> None:
 
 def all_interfaces() -> list[Interface]:
     present = objects.links()
-    known, found = groups.read(), []
+    known = groups.read()
+    found = []
     up = {one.interface for one in objects.all_addresses(present) if one.state in ("ok", "inaccessible", "tentative")}
     kept = {*persistent.of_kind("if"), *persistent.of_kind("ipmp")}
     member_of = {name: group for group in known.values() for name in group.members}
     for name in plumbed(present):
-        link, group = present[name], member_of.get(name)
+        link = present[name]
+        group = member_of.get(name)
         standby = "s" if group and name in group.standby else "-"
         inactive = "i" if group and name not in groups.active(group, present) and groups.works(link) else "-"
         current = "-m-v------46" if name == "lo0" else f"bm---{standby}{inactive}---46"
@@ -87,7 +93,8 @@ def show_if(words: list[str]) -> None:
     given, wanted = options(words, "o", "p")
     if len(wanted) > 1:
         raise Usage("show-if [[-p] -o <field>,...] [<interface>]")
-    here, system = all_interfaces(), platform.here()
+    here = all_interfaces()
+    system = platform.here()
     if wanted and wanted[0] not in [one.name for one in here]:
         raise Refused("Could not get interface(s): Interface does not exist")
     classes = {"loopback": "VIRTUAL", "ip": "IP", "ipmp": "IPMP"} if "current" in system.if_columns else {}

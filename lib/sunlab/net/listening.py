@@ -11,7 +11,10 @@ from _struct import unpack_from
 
 from sunlab.net import netlink, objects
 
-ROUTE, ADDRESS, LINK = 76, 20, 84               # sizeof (rt_msghdr_t), ifa_msghdr_t, if_msghdr_t
+# sizeof (rt_msghdr_t), ifa_msghdr_t, if_msghdr_t
+ROUTE = 76
+ADDRESS = 20
+LINK = 84
 PLACE = {AF_INET: 16, AF_INET6: 32}             # sockaddr_in, sockaddr_in6
 CARD = 252                                      # sockaddr_dl
 MULTICAST = "MULTICAST,IPv4"
@@ -39,7 +42,8 @@ def said(kind: str, size: int, about: str, kinds: str, *values: str) -> str:
 def address(added: bool, family: int, raw: bytes, prefix: int, interface: str) -> str:
     """An address comes: the address, then its route; it goes: the other way round (ip_rts_newaddrmsg)."""
     size = PLACE[family]
-    own, bits = named(family, raw), mask(family, prefix)
+    own = named(family, raw)
+    bits = mask(family, prefix)
     word = "RTM_NEWADDR: address being brought up" if added else "RTM_DELADDR: address being brought down"
     it = said(f"{word} on iface", ADDRESS + CARD + 3 * size, f"metric 0, flags:{'<UP>' if added else ''}",
               "NETMASK,IFP,IFA,BRD", bits, interface, own, "default")
@@ -67,7 +71,8 @@ class Listener:
     def know(self, one: netlink.Link) -> bool:
         """Is there anything new about it?"""
         self.cards[one.index] = card(objects.solaris(one.name), one.mac)
-        before, self.states[one.index] = self.states.get(one.index), (one.up, one.running)
+        before = self.states.get(one.index)
+        self.states[one.index] = (one.up, one.running)
         return before != self.states[one.index]
 
     def told(self, kind: int, body: bytes) -> str:

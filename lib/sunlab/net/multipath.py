@@ -9,7 +9,8 @@ from sunlab.net.groups import Group
 def members(words: list[str], verb: str, needed: bool) -> tuple[bool, str, tuple[str, ...]]:
     """Is -t there, the group's name, and what -i names: it may be given several times. Raises Usage."""
     usage = f"{verb} [-t] {'-i <interface>[,...]' if needed else '[-i <interface>[,...]]'} <ipmp-interface>"
-    rest, found = list(words), []
+    rest = list(words)
+    found = []
     while "-i" in rest:
         at = rest.index("-i")
         if at + 1 == len(rest):

@@ -10,10 +10,14 @@ import select
 import time
 from _struct import pack, unpack_from
 
-ARP, IPV6, ICMPV6 = 0x0806, 0x86DD, 58
+ARP = 0x0806
+IPV6 = 0x86DD
+ICMPV6 = 58
 BROADCAST = b"\xff" * 6
-ARP_REQUEST, ARP_REPLY = 1, 2
-SOLICITATION, ADVERTISEMENT = 135, 136
+ARP_REQUEST = 1
+ARP_REPLY = 2
+SOLICITATION = 135
+ADVERTISEMENT = 136
 OVERRIDE = 0x20000000
 ALL_NODES = _socket.inet_pton(_socket.AF_INET6, "ff02::1")
 #: How long an answer is waited for. The kernel at the other end of a bridge answers in well under a millisecond.
@@ -83,7 +87,8 @@ class Wire:
         IPv4: gratuitous ARP as request and as reply, for some heed only one (RFC 5227, 3). IPv6: an unsolicited
         neighbour advertisement with the override flag (RFC 4861, 7.2.6).
         """
-        own, mac = self.address, self.mac
+        own = self.address
+        mac = self.mac
         if len(own) == 4:
             self.socket.send(arp(mac, ARP_REQUEST, own, b"\0" * 6, own))
             self.socket.send(arp(mac, ARP_REPLY, own, BROADCAST, own))

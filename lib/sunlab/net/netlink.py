@@ -8,16 +8,42 @@ import _socket
 import os
 from _struct import pack, unpack_from
 
-GETLINK, NEWLINK, DELLINK, NEWADDR, DELADDR, GETADDR = 18, 16, 17, 20, 21, 22
-REQUEST, ACK, EXCL, CREATE, DUMP = 1, 4, 0x200, 0x400, 0x300
-ERROR, DONE = 2, 3
-IFF_UP, IFF_RUNNING = 1, 0x40
-LINK_GROUP, ADDRESS_GROUPS = 0x1, 0x110      # RTMGRP_LINK, RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR
-IFA_ADDRESS, IFA_LOCAL, IFA_CACHEINFO, IFA_FLAGS = 1, 2, 6, 8
+GETLINK = 18
+NEWLINK = 16
+DELLINK = 17
+NEWADDR = 20
+DELADDR = 21
+GETADDR = 22
+REQUEST = 1
+ACK = 4
+EXCL = 0x200
+CREATE = 0x400
+DUMP = 0x300
+ERROR = 2
+DONE = 3
+IFF_UP = 1
+IFF_RUNNING = 0x40
+# RTMGRP_LINK, RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR
+LINK_GROUP = 0x1
+ADDRESS_GROUPS = 0x110
+IFA_ADDRESS = 1
+IFA_LOCAL = 2
+IFA_CACHEINFO = 6
+IFA_FLAGS = 8
 FOREVER = 0xFFFFFFFF        # a lifetime
-IFLA_ADDRESS, IFLA_IFNAME, IFLA_MTU, IFLA_LINK, IFLA_LINKINFO, IFLA_NET_NS_FD = 1, 3, 4, 5, 18, 28
-KIND, KIND_DATA, MACVLAN_MODE, MACVLAN_BRIDGE = 1, 2, 1, 4
-NODAD, DAD_FAILED, TENTATIVE = 0x02, 0x08, 0x40
+IFLA_ADDRESS = 1
+IFLA_IFNAME = 3
+IFLA_MTU = 4
+IFLA_LINK = 5
+IFLA_LINKINFO = 18
+IFLA_NET_NS_FD = 28
+KIND = 1
+KIND_DATA = 2
+MACVLAN_MODE = 1
+MACVLAN_BRIDGE = 4
+NODAD = 0x02
+DAD_FAILED = 0x08
+TENTATIVE = 0x40
 FAMILIES = (2, 10)          # AF_INET, AF_INET6
 
 
@@ -35,7 +61,8 @@ class Link:
     def __init__(self, index: int, flags: int, found: dict[int, bytes], kind: str) -> None:
         self.index = index
         self.name = found[IFLA_IFNAME].rstrip(b"\0").decode()
-        self.up, self.running = bool(flags & IFF_UP), bool(flags & IFF_RUNNING)
+        self.up = bool(flags & IFF_UP)
+        self.running = bool(flags & IFF_RUNNING)
         self.mtu = unpack_from("I", found[IFLA_MTU])[0]
         self.mac = found.get(IFLA_ADDRESS, b"")
         self.kind = kind                    # veth, macvlan, … or ""
@@ -47,7 +74,10 @@ class Held:
     __slots__ = ("index", "address", "prefix", "flags")
 
     def __init__(self, index: int, address: str, prefix: int, flags: int) -> None:
-        self.index, self.address, self.prefix, self.flags = index, address, prefix, flags
+        self.index = index
+        self.address = address
+        self.prefix = prefix
+        self.flags = flags
 
 
 def attribute(kind: int, value: bytes) -> bytes:
@@ -74,7 +104,8 @@ def _ask(kind: int, flags: int, body: bytes) -> list[bytes]:
         kernel.send(with_header)
         bodies: list[bytes] = []
         while True:
-            heard, at = kernel.recv(1 << 17), 0
+            heard = kernel.recv(1 << 17)
+            at = 0
             while at + 16 <= len(heard):
                 size, what = unpack_from("IH", heard, at)
                 if what == DONE:
@@ -176,7 +207,8 @@ def link_events() -> _socket.socket:
 
 def messages(heard: bytes) -> list[tuple[int, bytes]]:
     """The kind and the body of each."""
-    found, at = [], 0
+    found = []
+    at = 0
     while at + 16 <= len(heard):
         size, kind = unpack_from("IH", heard, at)
         found.append((kind, heard[at + 16:at + size]))

@@ -24,7 +24,8 @@ class Address:
                  deprecated: bool = False) -> None:
         self.name = name                    # net0/web
         self.kind = kind                    # static | addrconf
-        self.address, self.prefix = address, prefix
+        self.address = address
+        self.prefix = prefix
         self.state = state                  # ok | down | tentative | duplicate | inaccessible | disabled
         self.deprecated = deprecated
         self.up_at_boot: bool | None = None             # None: not persistent
@@ -105,14 +106,17 @@ def all_addresses(present: dict[str, Link]) -> list[Address]:
     """Those with a name and those that only the kernel has, by interface."""
     by_index = {link.index: name for name, link in present.items()}
     here = {(by_index[held.index], held.address): held for held in netlink.addresses()}
-    named, known, above = [one for one in _named() if one.state != GONE], persistent.addresses(), groups.read()
+    named = [one for one in _named() if one.state != GONE]
+    known = persistent.addresses()
+    above = groups.read()
     active = {one.name for one in named}
     found = [Address(name, entry.address, entry.prefix, "ok", entry.kind, entry.deprecated)
              for name, entry in known.items() if name not in active] + named
     for one in found:
         entry = known.get(one.name)
         if entry is not None:
-            one.up_at_boot, one.deprecated_at_boot = entry.up, entry.deprecated
+            one.up_at_boot = entry.up
+            one.deprecated_at_boot = entry.deprecated
         if one.kind == "addrconf":
             _link_local(one, here, present)
         elif one.state == "ok":
@@ -140,7 +144,9 @@ def _link_local(one: Address, here: dict[tuple[str, str], netlink.Held], present
     """An addrconf object shows the link-local address that the kernel made of the MAC address."""
     for (interface, address), held in here.items():
         if interface == one.interface and address.startswith(LINK_LOCAL) and one.state == "ok":
-            one.address, one.prefix, one.state = address, 10, state_of(held, present[interface])
+            one.address = address
+            one.prefix = 10
+            one.state = state_of(held, present[interface])
             return
 
 

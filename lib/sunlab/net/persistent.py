@@ -18,7 +18,8 @@ class Entry:
         self.kind = kind
         self.address, _, prefix = cidr.partition("/")
         self.prefix = int(prefix or 0)
-        self.up, self.deprecated = up == "up", deprecated == "d"
+        self.up = up == "up"
+        self.deprecated = deprecated == "d"
 
 
 def lines() -> list[list[str]]:

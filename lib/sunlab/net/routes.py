@@ -6,7 +6,9 @@ import os
 from sunlab.net import netlink, objects
 from sunlab.net.interfaces import ROUTES as KEPT
 
-UP, GATEWAY, HOST = 0x1, 0x2, 0x4
+UP = 0x1
+GATEWAY = 0x2
+HOST = 0x4
 IP = "/usr/sbin/ip"
 
 
@@ -15,7 +17,10 @@ class Route:
     __slots__ = ("network", "prefix", "gateway", "interface")
 
     def __init__(self, network: str, prefix: int, gateway: str, interface: str) -> None:
-        self.network, self.prefix, self.gateway, self.interface = network, prefix, gateway, interface
+        self.network = network
+        self.prefix = prefix
+        self.gateway = gateway
+        self.interface = interface
 
     @property
     def destination(self) -> str:

@@ -31,7 +31,9 @@ class Node:
     removed while open, and where."""
 
     def __init__(self, handle: bytes) -> None:
-        self.handle, self.lookups, self.opened = handle, 0, 0
+        self.handle = handle
+        self.lookups = 0
+        self.opened = 0
         self.silly: tuple[bytes, bytes] | None = None
 
 
@@ -254,7 +256,8 @@ class Client:
 
     def on_mknod(self, request: wire.Request) -> None:
         mode, device, _, _ = struct.unpack_from("<IIII", request.body)
-        name, settings = request.body[16:].rstrip(b"\0"), v3.settings(mode=mode & 0o7777)
+        name = request.body[16:].rstrip(b"\0")
+        settings = v3.settings(mode=mode & 0o7777)
         kind = next(number for number, bits in v3.KINDS.items() if bits == mode & 0o170000)
         if kind == 1:
             self.make(request, v3.CREATE, name, numbers(v3.GUARDED) + settings)
@@ -273,7 +276,8 @@ class Client:
 
     def on_unlink(self, request: wire.Request) -> None:
         """What is open goes by another name until it is closed, as the server does not know that it is."""
-        directory, name = self.handle(request.node), request.body.rstrip(b"\0")
+        directory = self.handle(request.node)
+        name = request.body.rstrip(b"\0")
 
         def found(reader: Reader) -> None:
             node = self.nodes.get(self.numbers.get(reader.opaque(), 0))

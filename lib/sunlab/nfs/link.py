@@ -16,7 +16,8 @@ from sunlab.nfs import rpc, v3
 from sunlab.nfs.xdr import Reader
 
 UNACKNOWLEDGED_MS = 10000
-CONNECT_S, PAUSE_S = 5.0, 1.0
+CONNECT_S = 5.0
+PAUSE_S = 1.0
 
 Answered = Callable[[Reader], None]
 Failed = Callable[[int], None]
@@ -26,14 +27,20 @@ class Call:
     """`give_up`: when (time.monotonic()), or inf."""
 
     def __init__(self, record: bytes, answered: Answered, failed: Failed, give_up: float) -> None:
-        self.record, self.answered, self.failed, self.give_up = record, answered, failed, give_up
+        self.record = record
+        self.answered = answered
+        self.failed = failed
+        self.give_up = give_up
         self.asked = time.monotonic()
 
 
 class Link:
     def __init__(self, address: str, port: int, patience_s: float, poll: select.poll) -> None:
         """`patience_s`: how long a call waits for its answer, inf: for ever."""
-        self.address, self.port, self.patience_s, self.poll = address, port, patience_s, poll
+        self.address = address
+        self.port = port
+        self.patience_s = patience_s
+        self.poll = poll
         self.machine = os.uname().nodename
         self.calls: dict[int, Call] = {}
         self.socket: socket.socket | None = None
@@ -77,7 +84,8 @@ class Link:
             except KeyError:
                 pass
             self.socket.close()
-        self.socket, self.up = None, False
+        self.socket = None
+        self.up = False
         self.records = rpc.Records()
         self.unsent.clear()
 
@@ -113,7 +121,8 @@ class Link:
         try:
             xid, reader = rpc.results(record)
         except rpc.RpcFailed:
-            xid, reader = Reader(record).number(), None
+            xid = Reader(record).number()
+            reader = None
         one = self.calls.pop(xid, None)
         if one is not None and reader is not None:
             one.answered(reader)

@@ -8,7 +8,11 @@ import struct
 
 from sunlab.nfs import xdr
 
-CALL, REPLY, VERSION, AUTH_NONE, AUTH_SYS = 0, 1, 2, 0, 1
+CALL = 0
+REPLY = 1
+VERSION = 2
+AUTH_NONE = 0
+AUTH_SYS = 1
 LAST_FRAGMENT = 0x80000000
 XIDS = itertools.count(int.from_bytes(os.urandom(4), "big"))
 

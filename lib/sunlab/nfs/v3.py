@@ -8,13 +8,33 @@ import struct
 from sunlab.disks import wire
 from sunlab.nfs.xdr import Reader, long, numbers, opaque
 
-PORTMAP, MOUNT, NFS = 100000, 100005, 100003
-PORTMAP_PORT, TCP = 111, 6
-GETPORT, MNT, UMNT = 3, 1, 3
-(GETATTR, SETATTR, LOOKUP, READLINK, READ, WRITE, CREATE, MKDIR, SYMLINK, MKNOD, REMOVE, RMDIR, RENAME, LINK, READDIR,
- FSSTAT) = (1, 2, 3, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 18)
+PORTMAP = 100000
+MOUNT = 100005
+NFS = 100003
+PORTMAP_PORT = 111
+TCP = 6
+GETPORT = 3
+MNT = 1
+UMNT = 3
+GETATTR = 1
+SETATTR = 2
+LOOKUP = 3
+READLINK = 5
+READ = 6
+WRITE = 7
+CREATE = 8
+MKDIR = 9
+SYMLINK = 10
+MKNOD = 11
+REMOVE = 12
+RMDIR = 13
+RENAME = 14
+LINK = 15
+READDIR = 16
+FSSTAT = 18
 FILE_SYNC = 2
-UNCHECKED, GUARDED = 0, 1
+UNCHECKED = 0
+GUARDED = 1
 KINDS = {1: stat.S_IFREG, 2: stat.S_IFDIR, 3: stat.S_IFBLK, 4: stat.S_IFCHR, 5: stat.S_IFLNK, 6: stat.S_IFSOCK,
          7: stat.S_IFIFO}
 #: Where a status of NFS is another number than the errno of the kernel here.
@@ -22,7 +42,14 @@ ERRNOS = {63: errno.ENAMETOOLONG, 66: errno.ENOTEMPTY, 69: errno.EDQUOT, 70: err
           10001: errno.ESTALE, 10002: errno.EIO, 10003: errno.EINVAL, 10004: errno.EOPNOTSUPP, 10005: errno.EIO,
           10006: errno.EIO, 10007: errno.EINVAL, 10008: errno.EAGAIN}
 #: Bits of FUSE's SETATTR (linux/fuse.h).
-MODE, UID, GID, SIZE, ATIME, MTIME, ATIME_NOW, MTIME_NOW = 1, 2, 4, 8, 16, 32, 128, 256
+MODE = 1
+UID = 2
+GID = 4
+SIZE = 8
+ATIME = 16
+MTIME = 32
+ATIME_NOW = 128
+MTIME_NOW = 256
 SETATTR_IN = struct.Struct("<IIQQQQQQIIIIIIII")
 
 
@@ -100,7 +127,8 @@ def entries(reader: Reader) -> tuple[bytes, list[tuple[int, bytes, int]]]:
     verifier = reader.fixed(8)
     found = []
     while reader.number():
-        number, name = reader.long(), reader.opaque()
+        number = reader.long()
+        name = reader.opaque()
         found.append((number, name, reader.long()))
     return verifier, found
 

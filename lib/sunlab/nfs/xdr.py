@@ -21,7 +21,8 @@ class Reader:
     """Raises struct.error beyond the end."""
 
     def __init__(self, data: bytes) -> None:
-        self.data, self.at = data, 0
+        self.data = data
+        self.at = 0
 
     def number(self) -> int:
         return int(self.take(">I")[0])

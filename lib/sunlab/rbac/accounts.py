@@ -11,7 +11,8 @@ from sunlab.rbac.files import FILES, lines_of
 
 OPTIONS = "A:P:R:K:u:g:c:d:s:m"
 FIRST_UID = 100
-BAD_ARGUMENT, ID_EXISTS = 3, 4
+BAD_ARGUMENT = 3
+ID_EXISTS = 4
 #: Of -K on illumos (oamuser/user/funcs.c); Solaris 11.4 has more.
 KEYS = ("type", "auths", "profiles", "roles", "project", "limitpriv", "defaultpriv", "lock_after_retries", "roleauth",
         "clearance", "min_label", "audit_flags")
@@ -28,7 +29,8 @@ def attribute_line(lines: List[str], user: str, changes: Dict[str, str]) -> List
 
 def combined(old: str, asked: str) -> str:
     """-A and -P: a list replaces; +list adds to it, -list takes from it (usermod(8) of Solaris 11). Pure."""
-    names, had = records.listed(asked.lstrip("+-")), records.listed(old)
+    names = records.listed(asked.lstrip("+-"))
+    had = records.listed(old)
     if asked.startswith("+"):
         return ",".join(dict.fromkeys(had + names))
     if asked.startswith("-"):

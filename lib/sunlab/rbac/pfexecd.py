@@ -49,7 +49,8 @@ def ids(attributes: Dict[str, str], uid: int, gid: int) -> Ids:
         raise Refused(f"{beyond[0]}={attributes[beyond[0]]}: not modelled in this lab")
     got = {key: number(value, "/etc/passwd" if key.endswith("uid") else "/etc/group")
            for key, value in attributes.items()}
-    real_uid, real_gid = got.get("uid", uid), got.get("gid", gid)
+    real_uid = got.get("uid", uid)
+    real_gid = got.get("gid", gid)
     return Ids(real_uid, got.get("euid", real_uid), real_gid, got.get("egid", real_gid))
 
 
@@ -100,7 +101,8 @@ def receive(caller: socket.socket) -> "tuple[Dict[str, object], List[int]]":
     for level, kind, data in beside:
         if (level, kind) == (socket.SOL_SOCKET, socket.SCM_RIGHTS):
             files.frombytes(data[:len(data) - len(data) % files.itemsize])
-    body, length = b"", struct.unpack("<I", head)[0]
+    body = b""
+    length = struct.unpack("<I", head)[0]
     while len(body) < length:
         piece = caller.recv(1 << 16)
         if not piece:

@@ -18,7 +18,8 @@ STATES = ("uninitialized", "disabled", "offline", "online", "degraded", "mainten
 
 class Bindings:
     def __init__(self, startd: "Startd", send: Callable[[int, bytes], None]) -> None:
-        self.startd, self.send = startd, send
+        self.startd = startd
+        self.send = send
         self.at: Dict[int, str] = {}        # descriptor -> the restarter's FMRI
 
     def bind(self, descriptor: int, request: "Request") -> bool:

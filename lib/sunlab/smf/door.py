@@ -70,7 +70,8 @@ class Door:
             self.answer(descriptor)
 
     def hear_restarter(self, descriptor: int) -> None:
-        lines, self.heard[descriptor] = self.heard[descriptor], b""
+        lines = self.heard[descriptor]
+        self.heard[descriptor] = b""
         try:
             self.bindings.heard(descriptor, lines)
         except (ValueError, KeyError, TypeError):

@@ -256,7 +256,8 @@ class Startd:
                 return
             if dead is None:
                 return
-            contract, group = self.contracts.of(dead.si_pid), os.getpgid(dead.si_pid)
+            contract = self.contracts.of(dead.si_pid)
+            group = os.getpgid(dead.si_pid)
             os.waitpid(dead.si_pid, 0)
             killed = dead.si_code != os.CLD_EXITED
             self.methods.exited(dead.si_pid, 0 if killed else dead.si_status, dead.si_status if killed else 0)

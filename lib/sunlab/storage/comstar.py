@@ -46,7 +46,8 @@ class Comstar:
     """A context, in which no other command sees or changes either."""
 
     def __init__(self) -> None:
-        self.kept, self.kernel = Kept(), Kernel()
+        self.kept = Kept()
+        self.kernel = Kernel()
         self.parts = {KEPT: vars(self.kept), f"{RUN}/kernel": vars(self.kernel)}
 
     def __enter__(self) -> Comstar:
@@ -110,7 +111,8 @@ class Comstar:
         if service == "stmf":
             if on:
                 self.load()
-            kernel.stmf, kernel.offline = on, []
+            kernel.stmf = on
+            kernel.offline = []
             kernel.targets = dict.fromkeys(kernel.targets, on)
         else:
             kernel.iscsi = on
@@ -125,7 +127,8 @@ def open_in(dataset: str) -> list[str]:
 
 def options(argv: list[str], flags: str, valued: str) -> tuple[dict[str, str], list[str]]:
     """Short options, each in a word of its own, and the operands. Raises Refused."""
-    found, rest = {}, list(argv)
+    found = {}
+    rest = list(argv)
     while rest and rest[0].startswith("-"):
         word = rest.pop(0)
         if len(word) != 2 or word[1] not in flags + valued or (word[1] in valued and not rest):

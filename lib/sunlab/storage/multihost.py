@@ -121,7 +121,8 @@ def keep(pool: str, where: list[str]) -> None:
     """The process: renew the record every interval while this host's file for the pool says that it is ours."""
     from sunlab import linux  # not at the top: every zpool command imports this module
     linux.enter_real_time_class()
-    path, me = f"{RUN}/{pool}", str(os.getpid())
+    path = f"{RUN}/{pool}"
+    me = str(os.getpid())
     with open(path, "w", encoding="ascii") as file:
         file.write(me)
     pause = tunable("zfs_multihost_interval", 1000) / 1000
@@ -153,7 +154,8 @@ def duration_s(record: dict[str, str], chance: float) -> float:
 
     `chance`: 0 to 1. From the values that the owner wrote (spa.c, spa_activity_check_duration).
     """
-    intervals, interval_s = int(record["fail_intervals"]), int(record["interval_ms"]) / 1000
+    intervals = int(record["fail_intervals"])
+    interval_s = int(record["interval_ms"]) / 1000
     base = intervals * interval_s * 2 if intervals else IMPORT_INTERVALS * interval_s
     return base * (1 + chance / 4)
 
@@ -173,7 +175,8 @@ def active(record: dict[str, str]) -> bool:
 
 def refused(name: str, record: dict[str, str], forced: bool) -> str:
     """The words of zpool_import(3LIB) for a pool that is active elsewhere."""
-    host, number = record["host"], record["hostid"]
+    host = record["host"]
+    number = record["hostid"]
     where = f"on host '{host}' (hostid={number})." if forced else f"on {host} (hostid: 0x{number})"
     return (f"cannot import '{name}': pool is imported {where}\n"
             "Export the pool on the other system, then run 'zpool import'.\n")

@@ -8,7 +8,9 @@ from sunlab.spawn import run
 
 ZFS = "/usr/lib/sunlab/zfs-fuse/zfs"
 DEVICES = ("/dev/zvol/rdsk/", "/dev/zvol/dsk/")
-SIZE, SYNC, UNIT = "sunlab:volsize", "sunlab:sync", "sunlab:stmf_sbd_lu"
+SIZE = "sunlab:volsize"
+SYNC = "sunlab:sync"
+UNIT = "sunlab:stmf_sbd_lu"
 POWERS = "bkmgt"
 BLOCK = 8192
 

@@ -11,7 +11,8 @@ class Rule:
     """`wants`: facility -> the least urgent level that is logged; `action`: a file's path or @HOST."""
 
     def __init__(self, wants: dict[int, int], action: str) -> None:
-        self.wants, self.action = wants, action
+        self.wants = wants
+        self.action = action
 
     def takes(self, facility: int, level: int) -> bool:
         return level <= self.wants.get(facility, NONE)

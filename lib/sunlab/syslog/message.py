@@ -26,7 +26,10 @@ class Message:
     """`facility`, `level`: numbers; `tag`: the program, with its pid if it told it."""
 
     def __init__(self, facility: int, level: int, tag: str, text: str) -> None:
-        self.facility, self.level, self.tag, self.text = facility, level, tag, text
+        self.facility = facility
+        self.level = level
+        self.tag = tag
+        self.text = text
 
     def line(self, stamp: str, host: str) -> str:
         """As in /var/adm/messages. The format is the sender's secret, so the ID is that of "%s", or told."""

@@ -288,7 +288,8 @@ def told(zone: Zone, verb: str, fails: bool, *words: str) -> None:
 
 def boot_arguments(words: list[str], own: str) -> str:
     """What follows the options that are zoneadm's `own`; -s among them is an old way to say it. Raises Misused."""
-    words, said = list(words), ""
+    words = list(words)
+    said = ""
     while words and words[0].startswith("-") and words[0] != "--":
         word = words.pop(0)
         if set(word[1:]) - set(own):

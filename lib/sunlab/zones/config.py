@@ -22,7 +22,9 @@ class Resource:
     __slots__ = ("kind", "pairs", "values")
 
     def __init__(self, kind: str, pairs: dict[str, str] | None = None, values: list[str] | None = None) -> None:
-        self.kind, self.pairs, self.values = kind, dict(pairs or {}), list(values or [])
+        self.kind = kind
+        self.pairs = dict(pairs or {})
+        self.values = list(values or [])
 
     def get(self, name: str) -> str:
         return self.pairs.get(name, "")
@@ -36,7 +38,8 @@ class Resource:
 
 class ZoneConfig:
     def __init__(self, scalars: dict[str, str], resources: list[Resource]) -> None:
-        self.scalars, self.resources = scalars, resources
+        self.scalars = scalars
+        self.resources = resources
 
     def get(self, name: str) -> str:
         return self.scalars.get(name, "")
@@ -76,7 +79,8 @@ def template(name: str) -> ZoneConfig | None:
         return blank()
     if name in (f"{prefix}default", "SUNWdefault") or here().anet and name == "SYSsolaris":
         return system_default()
-    found, brand = load(name), name.removeprefix("OMNI")
+    found = load(name)
+    brand = name.removeprefix("OMNI")
     if found is None and not here().anet and brand in brands():
         # omniosorg/pkg5, src/brand/etc: each brand has a template, with an IP stack of its own.
         return ZoneConfig({**schema.defaults(), "brand": brand, "ip-type": "exclusive"}, [])
@@ -140,7 +144,8 @@ def _value(element: str, pairs: dict[str, str]) -> str:
 
 
 def _join_cpus(pairs: dict[str, str]) -> None:
-    low, high = pairs.pop("ncpu_min", ""), pairs.pop("ncpu_max", "")
+    low = pairs.pop("ncpu_min", "")
+    high = pairs.pop("ncpu_max", "")
     pairs["ncpus"] = low if low == high else f"{low}-{high}"
 
 

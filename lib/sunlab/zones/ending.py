@@ -17,7 +17,8 @@ def orderly(zone: str, within_s: float) -> bool:
 
 
 def guest(zone: str, within_s: float) -> bool:
-    at, deadline = registry.running(zone), time.monotonic() + within_s
+    at = registry.running(zone)
+    deadline = time.monotonic() + within_s
     if at is not None:
         os.kill(at.init, signal.SIGTERM)
     while registry.running(zone) is not None:
@@ -39,7 +40,8 @@ def coming_down(door: str) -> bool:
 def services(zone: str, within_s: float) -> bool:
     """As `init 0` in the zone."""
     from sunlab import zones
-    deadline, told = time.monotonic() + within_s, False
+    deadline = time.monotonic() + within_s
+    told = False
     while True:
         try:
             door = zones.door(zone)

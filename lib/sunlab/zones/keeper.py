@@ -14,7 +14,8 @@ class Order:
     __slots__ = ("what", "words")
 
     def __init__(self, what: str, *words: str) -> None:
-        self.what, self.words = what, words
+        self.what = what
+        self.words = words
 
     def __repr__(self) -> str:
         return " ".join((self.what, *self.words))
@@ -28,7 +29,8 @@ class Keeper:
         self.tracks_goals = tracks_goals
         self.enabled = False
         self.acting = False             # somebody's zoneadm is at work on the zone: wait until it has ended
-        self.state, self.next = "uninitialized", "none"
+        self.state = "uninitialized"
+        self.next = "none"
         self.satisfied = False          # svc.startd says that its dependencies are
         self.goals = ""                 # the state of the zone's milestone/goals; "" where it is not known
         self.job = ""                   # what zoneadm does for us just now
@@ -46,7 +48,8 @@ class Keeper:
 
     def taken(self) -> list[Order]:
         """What is to be done since the last time."""
-        orders, self.orders = self.orders, []
+        orders = self.orders
+        self.orders = []
         return orders
 
     def give(self, what: str, *words: str) -> None:
@@ -57,7 +60,8 @@ class Keeper:
             self.broken = ""
         self.satisfied = False
         if (state, following) != (self.state, self.next):
-            self.state, self.next = state, following
+            self.state = state
+            self.next = following
             self.give("report", state, following, aux)
 
     def run(self, job: str) -> None:
@@ -158,7 +162,8 @@ class Keeper:
 
     def done(self, well: bool) -> None:
         """The job has ended."""
-        job, self.job = self.job, ""
+        job = self.job
+        self.job = ""
         if job == "boot" and not (well and self.up):
             self.maintain("boot", "method_failed", "the zone could not be booted")
         elif job == "boot":

@@ -13,8 +13,13 @@ class Row:
     __slots__ = ("number", "name", "state", "path", "uuid", "brand", "sharing")
 
     def __init__(self, number: str, zone: registry.Zone, brand: str, sharing: str) -> None:
-        self.number, self.name, self.state = number, zone.name, zone.state
-        self.path, self.uuid, self.brand, self.sharing = zone.path, zone.uuid, brand, sharing
+        self.number = number
+        self.name = zone.name
+        self.state = zone.state
+        self.path = zone.path
+        self.uuid = zone.uuid
+        self.brand = brand
+        self.sharing = sharing
 
     def shown(self, configured: bool, installed: bool) -> bool:
         return configured or self.state in UP or installed and self.state == "installed"

@@ -12,11 +12,15 @@ class Login:
     """`command`: None for a login shell. `safe`: nothing of the zone's is relied upon (zlogin -S)."""
 
     def __init__(self, user: str, command: str | None, terminal: str, safe: bool = False) -> None:
-        self.user, self.command, self.terminal, self.safe = user, command, terminal, safe
+        self.user = user
+        self.command = command
+        self.terminal = terminal
+        self.safe = safe
 
     def become(self) -> None:
         """Replace this process, which is in the zone already. Raises OSError; exits 1 for an unknown user."""
-        shell, home = SAFE_SHELL, "/"
+        shell = SAFE_SHELL
+        home = "/"
         environment = {"PATH": PATH, "TERM": self.terminal}
         if not self.safe:
             import pwd
@@ -25,7 +29,8 @@ class Login:
             except KeyError:
                 os.write(2, f"su: Unknown id: {self.user}\n".encode())
                 os._exit(1)
-            shell, home = entry.pw_shell or SAFE_SHELL, entry.pw_dir
+            shell = entry.pw_shell or SAFE_SHELL
+            home = entry.pw_dir
             environment.update(LOGNAME=self.user, MAIL=f"/var/mail/{self.user}", LC_ALL="C")
             if entry.pw_uid:
                 os.initgroups(self.user, entry.pw_gid)

@@ -20,7 +20,9 @@ class Zone:
     __slots__ = ("name", "state", "path", "uuid")
 
     def __init__(self, name: str, state: str, path: str, uuid: str) -> None:
-        self.name, self.path, self.uuid = name, path, uuid
+        self.name = name
+        self.path = path
+        self.uuid = uuid
         self.state = state              # configured | incomplete | unavailable | installed; not that it runs
 
 
@@ -30,7 +32,9 @@ class Running:
 
     def __init__(self, number: int, init: int, daemon: int, state: str = "running") -> None:
         self.number = number            # the zone id
-        self.init, self.daemon = init, daemon       # pids in the node; 0: none yet
+        # pids in the node; 0: none yet
+        self.init = init
+        self.daemon = daemon
         self.state = state
 
 

@@ -28,9 +28,11 @@ class Kind:
     __slots__ = ("properties", "required", "unique", "many", "single")
 
     def __init__(self, properties: str, required: str, unique: str, many: str = "", single: bool = False) -> None:
-        self.properties, self.required = tuple(properties.split()), tuple(required.split())
+        self.properties = tuple(properties.split())
+        self.required = tuple(required.split())
         self.unique = tuple(unique.split())         # what tells one from another
-        self.many, self.single = many, single
+        self.many = many
+        self.single = single
 
 
 KINDS = {
@@ -82,7 +84,8 @@ def defaults() -> dict[str, str]:
 
 def in_bytes(text: str) -> int | None:
     """A number with a scale, as zonecfg_str_to_bytes reads it; None for what is none."""
-    number, unit = text.strip(), ""
+    number = text.strip()
+    unit = ""
     if number[-1:].upper() in UNITS and number:
         number, unit = number[:-1].strip(), number[-1].upper()
     try:
@@ -96,9 +99,13 @@ def in_units(number: int) -> str:
     """Shown as bytes_to_units shows it: 512M, 1.5G."""
     if number < 1024:
         return str(number)
-    left, unit, before = number, -1, 0
+    left = number
+    unit = -1
+    before = 0
     while left >= 1024 and unit < len(UNITS) - 1:
-        unit, before, left = unit + 1, left, (left + 512) >> 10
+        unit = unit + 1
+        before = left
+        left = (left + 512) >> 10
     if before % 1024 and before >> 10 < 10:
         return f"{before / 1024:.1f}{UNITS[unit]}"
     return f"{left}{UNITS[unit]}"

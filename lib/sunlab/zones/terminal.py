@@ -13,7 +13,8 @@ class Raw:
     """The terminal passes every key on; with `master`, the zone's terminal takes over its settings and its size."""
 
     def __init__(self, terminal: int, master: int = -1) -> None:
-        self.terminal, self.master = terminal, master
+        self.terminal = terminal
+        self.master = master
 
     def __enter__(self) -> None:
         import fcntl
@@ -25,7 +26,8 @@ class Raw:
         raw[0] &= ~(termios.ISTRIP | termios.IXON | termios.IXANY | termios.INLCR | termios.ICRNL | termios.IGNCR)
         raw[1] &= ~termios.OPOST
         raw[3] &= ~(termios.ICANON | termios.ISIG | termios.ECHO | termios.IEXTEN)
-        raw[ISPEED_TO_CC][termios.VMIN], raw[ISPEED_TO_CC][termios.VTIME] = 1, 0
+        raw[ISPEED_TO_CC][termios.VMIN] = 1
+        raw[ISPEED_TO_CC][termios.VTIME] = 0
         termios.tcsetattr(self.terminal, termios.TCSAFLUSH, raw)
 
     def __exit__(self, *_: object) -> None:
@@ -40,7 +42,8 @@ class Keys:
 
     def __init__(self, escape: bytes) -> None:
         self.escape = escape
-        self.beginning, self.held = True, False
+        self.beginning = True
+        self.held = False
 
     def typed(self, text: bytes) -> tuple[bytes, bool]:
         """What goes to the zone, and whether it is the end."""
@@ -52,7 +55,8 @@ class Keys:
                 if key in (b".", b"\x04"):
                     return out, True
             elif self.beginning and self.escape and key == self.escape:
-                self.held, self.beginning = True, False
+                self.held = True
+                self.beginning = False
                 continue
             out += key
             self.beginning = key in (b"\r", b"\n", b"\x15", b"\x1a", b"\x03")
@@ -61,7 +65,8 @@ class Keys:
 
 def relay(keys: int, screen: int, zone: int, escape: bytes, until: int = -1) -> None:
     """Until the zone's end closes, `until` becomes readable, or the user leaves."""
-    watch, ready = Keys(escape), select.poll()
+    watch = Keys(escape)
+    ready = select.poll()
     for descriptor in (keys, zone, until):
         if descriptor >= 0:
             ready.register(descriptor, select.POLLIN)

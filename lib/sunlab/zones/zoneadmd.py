@@ -233,7 +233,8 @@ class Daemon:
         apart.place(self.zone, *own)
 
     def mount(self) -> None:
-        own, path = config.load(self.zone) or config.blank(), registry.index()[self.zone].path
+        own = config.load(self.zone) or config.blank()
+        path = registry.index()[self.zone].path
         environment.mount(path)
         try:
             scratch.mount(path, own)
@@ -374,7 +375,8 @@ class Daemon:
         if self.network >= 0:
             links.give_back(self.lent, self.network)
             os.close(self.network)
-            self.network, self.lent = -1, []
+            self.network = -1
+            self.lent = []
         loans.end(self.zone)
         ondemand.delete(self.own)
         apart.end(self.zone)

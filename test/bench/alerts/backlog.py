@@ -15,7 +15,8 @@ from sundog.config.model import Alert
 
 
 def measure(folder, count):
-    queue, began = Queue(folder, 0.0), time.process_time()
+    queue = Queue(folder, 0.0)
+    began = time.process_time()
     for number in range(count):
         facts = {"groups": [{"group": f"g{number}"}], "nodes": []}
         queue.put("ops", Message("shop", str(number), 0, ("down",), "error", "down", "x" * 500, facts), 0.0, 0.0)

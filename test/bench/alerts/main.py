@@ -23,8 +23,11 @@ sys.path.append(str(Path(__file__).parents[2]))
 from lab.site import Site, layout  # noqa: E402
 from sunlab.lab import Lab  # noqa: E402
 
-NODES, OFFICE, PASSWORD = ("n1", "n2", "n3"), "10.171.0.50", "of-the-bench"
-AWAY_S, SECOND_FAULT_S = 120, 85
+NODES = ("n1", "n2", "n3")
+OFFICE = "10.171.0.50"
+PASSWORD = "of-the-bench"
+AWAY_S = 120
+SECOND_FAULT_S = 85
 MAIL = f"type: mail, to: [ops@example.com], server: {OFFICE}, user: sundog, password_file: /opt/password, " \
     "certificate: /opt/office.pem, when: [down, moved, well, host-lost]"
 ALERTS = f"""alerts:
@@ -77,7 +80,8 @@ def heard(top):
 
 class Mailbox:
     def __init__(self, top, name):
-        self.top, self.name = top, name
+        self.top = top
+        self.name = name
 
     async def handle_DATA(self, server, session, envelope):
         mail = email.message_from_bytes(envelope.content, policy=email.policy.default)
@@ -99,7 +103,8 @@ async def office(top):
     lights = await asyncio.start_server(tower, OFFICE, 10000)
     while not (top / "back").exists():
         await asyncio.sleep(0.2)
-    tls, loop = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), asyncio.get_running_loop()
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    loop = asyncio.get_running_loop()
     tls.load_cert_chain(top / "office.pem", top / "office.key")
     await loop.create_server(lambda: SMTP(Mailbox(top, "aiosmtpd"), hostname="office", authenticator=login,
                                           auth_required=True, auth_require_tls=False), OFFICE, 465, ssl=tls)
@@ -135,7 +140,8 @@ def play(site, top):
     site.start()
     owner = site.until("the group is online", lambda: site.owner("n3"), 90)
     site.until("the light is set", lambda: heard(top), 90)
-    other, began = next(node for node in NODES if node != owner), time.time()
+    other = next(node for node in NODES if node != owner)
+    began = time.time()
     record(top, "fault", f"{owner} loses power")
     site.take_over(owner, other)
     time.sleep(max(began + SECOND_FAULT_S - time.time(), 0))

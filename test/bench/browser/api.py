@@ -29,7 +29,8 @@ ROUNDS = 20
 
 def status(name, hosts, groups):
     nodes = [f"host{number}" for number in range(hosts)]
-    resources, good = ("data", "zone", "app", "ip"), {"state": "good", "said": "it answers", "for_s": 100.0}
+    resources = ("data", "zone", "app", "ip")
+    good = {"state": "good", "said": "it answers", "for_s": 100.0}
     return {"cluster": name, "node": nodes[0], "leader": nodes[0], "maintenance": [], "waits": "",
             "fence": {}, "host": {},
             "nodes": {node: {"state": "up", "boot_id": "0" * 16, "hostid": "0" * 8, "since_s": 100.0,
@@ -49,7 +50,8 @@ def answering(shop):
             return {"ok": True, **answer}
         return handler
 
-    nodes, leader = shop.now["nodes"], shop.now["leader"]
+    nodes = shop.now["nodes"]
+    leader = shop.now["leader"]
     shop.control._handlers.update(
         links=always(links={"leader": leader, "node": leader, "links": [
             {"from": one, "to": other, "link": link, "state": "up", "for_s": None}
@@ -63,13 +65,16 @@ def answering(shop):
 
 
 def move(shop, turn):
-    owner, groups = f"host{(turn + 1) % len(shop.now['nodes'])}", shop.now["groups"]
+    owner = f"host{(turn + 1) % len(shop.now['nodes'])}"
+    groups = shop.now["groups"]
     shop.becomes(version=1000 + turn, groups={**groups, "group0": {**groups["group0"], "owner": owner}})
 
 
 def by_api(client, shop, pid):
     def report(what, work, rounds=ROUNDS):
-        times_s, console_s, own_s = [], cpu_s(pid), time.process_time()
+        times_s = []
+        console_s = cpu_s(pid)
+        own_s = time.process_time()
         for turn in range(rounds):
             time.sleep(0.3)
             began = time.monotonic()

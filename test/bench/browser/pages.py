@@ -47,14 +47,17 @@ def shoot(window, name, place=None, height=DESKTOP["height"], width=DESKTOP["wid
 
 
 def scale(stack, folder):
-    hosts, groups = [f"n{n}" for n in range(1, 33)], [f"app{n:03}" for n in range(500)]
+    hosts = [f"n{n}" for n in range(1, 33)]
+    groups = [f"app{n:03}" for n in range(500)]
     servers = {name: stack.enter_context(standing_in(folder / name, status_of(name, hosts, groups)))
                for name in ("billing", "files", "mail", "orders", "web")}
     console = stack.enter_context(serve({name: [one.server_address] for name, one in servers.items()}, folder))
     window = stack.enter_context(opened(stack.enter_context(chromium()), console))
-    page, orders = window.page, servers["orders"]
+    page = window.page
+    orders = servers["orders"]
     page.add_init_script(SHOWN)
-    tab, system = page.context.new_cdp_session(page), page.context.browser.new_browser_cdp_session()
+    tab = page.context.new_cdp_session(page)
+    system = page.context.browser.new_browser_cdp_session()
 
     def processor_s():
         processes = system.send("SystemInfo.getProcessInfo")["processInfo"]
@@ -76,7 +79,8 @@ def scale(stack, folder):
             group["owner"] = hosts[-1 - index]
         page.wait_for_timeout(1000)
         page.evaluate(f"() => {{ window.next = shown('[data-host={host}].bad'); }}")
-        before, began = processor_s(), time.time()
+        before = processor_s()
+        began = time.time()
         orders.show(status)
         return page.evaluate("next") - began, processor_s() - before
 
@@ -93,7 +97,8 @@ def cut(stack, folder):
     browser = stack.enter_context(chromium())
     lab = stack.enter_context(shop_site.running(folder))
     console = stack.enter_context(serve({"shop": shop_site.sockets(lab)}, folder))
-    window, client = stack.enter_context(opened(browser, console)), console.browser()
+    window = stack.enter_context(opened(browser, console))
+    client = console.browser()
     page = window.page
     window.go("cluster/shop/overview")
     for host in ("n3", "n1"):

@@ -27,7 +27,9 @@ def wait_for(what: str, claim: Callable[[], bool], within_s: float = 60.0) -> No
 
 
 class Sundog:
-    name, address, hosts = "Sundog", "10.78.0.100", ("n1", "n2", "n3")
+    name = "Sundog"
+    address = "10.78.0.100"
+    hosts = ("n1", "n2", "n3")
     settings = {"timing.timeout": "1s", "links": "two LANs, HMAC-SHA256", "fencing": "none; failfast on every host",
                 "service": "exec and floating-ip, side by side"}
 
@@ -62,7 +64,8 @@ class Peers:
     programs: "tuple[str, ...]" = ()
 
     def __init__(self, lab: Lab, folder: Path) -> None:
-        self.lab, self.store = lab, str(folder / STORE)
+        self.lab = lab
+        self.store = str(folder / STORE)
         self.machines = {name: self.machine(number, name) for number, name in enumerate(self.hosts, 1)}
 
     def machine(self, number: int, name: str) -> Host:
@@ -89,7 +92,9 @@ class Peers:
 
 
 class Pacemaker(Peers):
-    name, address, hosts = "Pacemaker + Corosync", "10.78.0.110", ("p1", "p2", "p3")
+    name = "Pacemaker + Corosync"
+    address = "10.78.0.110"
+    hosts = ("p1", "p2", "p3")
     programs = ("corosync", "pacemaker")
     settings = {"totem": "token 1000, token_coefficient 0, knet over two LANs, crypto_hash sha256, crypto_cipher none",
                 "consensus": "1200 ms, its default and least (1.2 token)",
@@ -156,7 +161,9 @@ class Pacemaker(Peers):
 
 
 class Keepalived(Peers):
-    name, address, hosts = "keepalived", "10.78.0.120", ("k1", "k2", "k3")
+    name = "keepalived"
+    address = "10.78.0.120"
+    hosts = ("k1", "k2", "k3")
     programs = ("keepalived",)
     settings = {"vrrp": f"version 3, advert_int {ADVERT_S} (3 beats and skew: 1.01 s), nopreempt, priorities 100, 90, "
                         "80",

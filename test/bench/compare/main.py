@@ -32,7 +32,8 @@ _ANSWER_WITHIN_S = 60.0
 
 class Compare:
     def __init__(self, contestants: List[Any], polls: Path) -> None:
-        self.contestants, self.polls = contestants, polls
+        self.contestants = contestants
+        self.polls = polls
         self.offset = 0
         self.heard: List[answers.Answer] = []
         self.found: Dict[str, Dict[str, Any]] = {

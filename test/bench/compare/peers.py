@@ -50,7 +50,10 @@ class Host:
     """One host of a peer cluster. `files`: path -> text, that its daemons read; `start`: shell lines run at boot."""
 
     def __init__(self, lab: Lab, name: str, files: Dict[str, str], start: Sequence[str]) -> None:
-        self.lab, self.name, self.files, self.start = lab, name, files, start
+        self.lab = lab
+        self.name = name
+        self.files = files
+        self.start = start
         self.process: Optional["subprocess.Popen[bytes]"] = None
         self.pid = 0
 

@@ -3,7 +3,10 @@ import statistics
 from typing import List, Mapping
 from xml.sax.saxutils import escape
 
-_LEFT, _WIDTH, _ROW, _TOP = 190, 480, 44, 40
+_LEFT = 190
+_WIDTH = 480
+_ROW = 44
+_TOP = 40
 
 
 def bars(downtimes: Mapping[str, List[float]], timeout_s: float) -> str:
@@ -21,7 +24,8 @@ def bars(downtimes: Mapping[str, List[float]], timeout_s: float) -> str:
         parts += [f'<line x1="{x(second)}" y1="{_TOP}" x2="{x(second)}" y2="{floor}" stroke="#ddd"/>',
                   f'<text x="{x(second)}" y="{floor + 18}" text-anchor="middle" fill="#555">{second}</text>']
     for number, (name, values) in enumerate(downtimes.items()):
-        middle, y = statistics.median(values), _TOP + _ROW * number + 10
+        middle = statistics.median(values)
+        y = _TOP + _ROW * number + 10
         parts += [f'<text x="{_LEFT - 10}" y="{y + 16}" text-anchor="end">{escape(name)}</text>',
                   f'<rect x="{x(min(values))}" y="{y}" width="{round(max(1.0, x(max(values)) - x(min(values))), 1)}" '
                   'height="22" fill="#9bc" rx="2"/>',

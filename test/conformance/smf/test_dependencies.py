@@ -29,7 +29,8 @@ def needs(*names: str, grouping: str = "require_all", restart_on: str = "none") 
 @both
 @row("DEPEND-ALL-01", "smf(7), require_all")
 def test_require_all_waits_for_every_one(host: Target, service: Make) -> None:
-    one, two = service(QUIET), service(QUIET)
+    one = service(QUIET)
+    two = service(QUIET)
     host.do(f"svcadm disable {fmri(two)}")
     host.reaches(two, "disabled")
     name = service(needs(one, two) + QUIET)
@@ -337,7 +338,8 @@ def test_a_disable_leaves_no_maintenance_if_a_dependent_has_to_stop_first(host: 
 @illumos
 @row("DEPEND-RESTART-02", "graph.c propagate_start; transition.c gt_enter_offline")
 def test_any_change_of_a_needed_instance_restarts_what_runs_on_it(host: Target, service: Make) -> None:
-    one, late = service(QUIET), service(QUIET)
+    one = service(QUIET)
+    late = service(QUIET)
     host.do(f"svcadm disable -s {fmri(late)}")
     name, calm = (service(needs(one, late, grouping="require_any", restart_on=on) + QUIET)
                   for on in ("restart", "error"))
@@ -383,7 +385,8 @@ def test_a_mark_by_an_administrator_is_no_error_for_dependents(host: Target, ser
 
 @row("DEPEND-ANY-04", "graph.c propagate_stop, require_any")
 def test_with_require_any_it_restarts_on_the_other_provider(host: Target, service: Make) -> None:
-    one, two = service(daemon()), service(daemon())
+    one = service(daemon())
+    two = service(daemon())
     name = service(needs(one, two, grouping="require_any", restart_on="restart") + daemon())
     host.reaches(one, "online")
     host.reaches(two, "online")

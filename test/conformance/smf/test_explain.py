@@ -198,7 +198,8 @@ def test_an_excluded_service_that_runs_is_the_reason(host: Target, service: Make
 
 @row("EXPLAIN-OFFLINE-05", "explain.c, require_any")
 def test_all_members_of_a_require_any_are_reasons(host: Target, service: Make) -> None:
-    one, two = stopped(host, service), stopped(host, service)
+    one = stopped(host, service)
+    two = stopped(host, service)
     name = service(needs(one, two, grouping="require_any") + QUIET)
     host.reaches(name, "offline")
     out = host.do(f"svcs -x {fmri(name)}")
@@ -236,7 +237,8 @@ def test_impact_counts_all_that_wait_and_v_lists_them(host: Target, service: Mak
 @both
 @row("EXPLAIN-CAUSES-01", "explain.c, g_causes")
 def test_without_operands_only_causes_are_told(host: Target, service: Make) -> None:
-    blocking, idle = stopped(host, service), stopped(host, service)
+    blocking = stopped(host, service)
+    idle = stopped(host, service)
     waiting = service(needs(blocking) + QUIET)
     host.reaches(waiting, "offline")
     out = host.do("svcs -x")
@@ -246,7 +248,8 @@ def test_without_operands_only_causes_are_told(host: Target, service: Make) -> N
 
 @row("EXPLAIN-CAUSES-02", "explain.c, impact_compar")
 def test_the_cause_with_most_impact_is_told_first(host: Target, service: Make) -> None:
-    small, big = stopped(host, service), stopped(host, service)
+    small = stopped(host, service)
+    big = stopped(host, service)
     for on in (small, big, big):
         host.reaches(service(needs(on) + QUIET), "offline")
     out = host.do("svcs -x")

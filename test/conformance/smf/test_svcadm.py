@@ -153,7 +153,9 @@ def test_r_enables_what_it_requires_first(host: Target, service: Make) -> None:
 
 @row("SVCADM-RECURSE-02", "svcadm.c, enable_fmri_rec, require_any")
 def test_r_names_the_alternatives_of_require_any_and_skips_optional_ones(host: Target, service: Make) -> None:
-    one, two, three = service(QUIET), service(QUIET), service(QUIET)
+    one = service(QUIET)
+    two = service(QUIET)
+    three = service(QUIET)
     name = service(depends("any", fmri(one), fmri(two), grouping="require_any")
                    + depends("maybe", fmri(three), grouping="optional_all") + QUIET)
     for other in (name, one, two, three):
@@ -359,7 +361,8 @@ def test_a_milestone_disables_the_rest_for_now_and_all_brings_it_back(lone: Targ
 
 @row("SVCADM-MILESTONE-03", "graph.c vertex_subgraph_dependencies_shutdown")
 def test_what_is_enabled_on_the_way_to_a_milestone_is_disabled_again(lone: Target) -> None:
-    host, gate = lone, "/var/tmp/conf-milestone.gate"
+    host = lone
+    gate = "/var/tmp/conf-milestone.gate"
     waits = f"sh -c 'until test -f {gate}; do sleep 0.1; done; rm {gate}'"
     host.load("slow", method("start", ":true") + method("stop", waits, 120) + duration("transient"))
     host.load("quick", QUIET)

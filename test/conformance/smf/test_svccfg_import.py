@@ -79,7 +79,8 @@ def test_a_manifest_may_delete_a_group_even_one_that_was_changed(host: Target, s
 
 @row("SVCCFG-IMPORT-10", "svccfg_libscf.c, process_old_pg")
 def test_a_group_that_the_manifest_drops_goes_unless_it_was_changed(host: Target, service: Make) -> None:
-    name, other = service(QUIET + group("config", word="one")), service(QUIET + group("config", word="one"))
+    name = service(QUIET + group("config", word="one"))
+    other = service(QUIET + group("config", word="one"))
     assert reimport(host, name, QUIET) == ""
     host.fails(f"svcprop -q -c -p config {fmri(name)}")
     customise(host, other, "setprop config/word = mine")
@@ -120,7 +121,8 @@ def test_dependents_collide_and_go_with_their_manifest(host: Target, service: Ma
     target = service(QUIET)
     tie = (f"<dependent name='conf-tie' grouping='require_all' restart_on='none'>"
            f"<service_fmri value='{fmri(target)}'/></dependent>")
-    name, other = service(tie + QUIET), service(QUIET)
+    name = service(tie + QUIET)
+    other = service(QUIET)
     host.put(f"/var/tmp/conf-{other}.xml", manifest(other, tie + QUIET))
     assert f'Could not create "conf-tie" dependency in {fmri(target)} (already exists).' in \
         host.fails(f"svccfg import /var/tmp/conf-{other}.xml")
@@ -148,7 +150,8 @@ def test_the_same_manifest_again_changes_no_property_and_refreshes(host: Target,
 
 @row("SVCCFG-IMPORT-14", "svccfg_engine.c, engine_import; mhash_test_file, SVCCFG_CHECKHASH")
 def test_a_folder_is_counted_and_what_is_known_is_passed_over(host: Target, service: Make) -> None:
-    name, path = service(QUIET), folder("import14")
+    name = service(QUIET)
+    path = folder("import14")
     host.do(f"mkdir -p {path}; cp /var/tmp/conf-{name}.xml {path}/a.xml; : >{path}/note")
     first = host.run(f"SVCCFG_CHECKHASH=1 svccfg import {path}")
     assert first == (0, "", "svccfg: Loaded 1 smf(7) service descriptions\n")

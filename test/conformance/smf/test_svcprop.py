@@ -169,7 +169,8 @@ def test_an_empty_list_has_nothing_after_its_type(host: Target, service: Make) -
 
 @row("SVCPROP-SEVERAL-01", "svcprop.c, several entities")
 def test_several_entities_are_told_by_their_whole_names(host: Target, service: Make) -> None:
-    one, two = service(BODY), service(BODY)
+    one = service(BODY)
+    two = service(BODY)
     assert sorted(host.do(f"svcprop -p config/plain {fmri(one)} {fmri(two)}").splitlines()) == sorted(
         f"{fmri(n)}/:properties/config/plain astring x" for n in (one, two))
 

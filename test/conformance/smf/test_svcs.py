@@ -93,7 +93,9 @@ def test_parts_of_the_name_and_the_common_name(host: Target, service: Make) -> N
 
 @row("SVCS-STA-01", "svcs.c, STA NSTA")
 def test_short_states(host: Target, service: Make) -> None:
-    on, off, bad = service(daemon()), service(daemon()), service(BROKEN)
+    on = service(daemon())
+    off = service(daemon())
+    bad = service(BROKEN)
     host.do(f"svcadm disable {fmri(off)}")
     for name, state in ((on, "online"), (off, "disabled"), (bad, "maintenance")):
         host.reaches(name, state)
@@ -265,7 +267,8 @@ def test_of_several_o_the_last_counts(host: Target, service: Make) -> None:
 
 @row("SVCS-O-02", "svcs.c, sprint_instance")
 def test_a_long_instance_name_is_cut(host: Target, service: Make) -> None:
-    name, long = service(QUIET), "an-instance-with-a-long-name"
+    name = service(QUIET)
+    long = "an-instance-with-a-long-name"
     host.do(f"svccfg -s {PREFIX}{name} add {long}")
     assert host.do(f"svcs -Ho inst,scope svc:/{PREFIX}{name}:{long}") == f"{long[:21]}localhost\n"
 
@@ -287,7 +290,8 @@ def test_r_wants_a_whole_instance(host: Target) -> None:
 
 @row("SVCS-DEP-03", "svcs.c, walk_dependencies")
 def test_what_is_excluded_is_no_dependency(host: Target, service: Make) -> None:
-    one, two = service(QUIET), service(QUIET)
+    one = service(QUIET)
+    two = service(QUIET)
     name = service(depends("a", fmri(one)) + depends("b", fmri(two), grouping="exclude_all") + QUIET)
     assert host.do(f"svcs -Hdo fmri {fmri(name)}").split() == [fmri(one)]
     assert host.do(f"svcs -HDo fmri {fmri(two)}") == ""
@@ -341,7 +345,8 @@ def test_z_capital_puts_the_zone_first(host: Target, service: Make) -> None:
 
 @row("SVCS-L-04", "svcs.c, -l of several")
 def test_l_of_several_has_an_empty_line_between(host: Target, service: Make) -> None:
-    one, two = service(QUIET), service(QUIET)
+    one = service(QUIET)
+    two = service(QUIET)
     out = host.do(f"svcs -l {fmri(one)} {fmri(two)}")
     assert out.count("\n\nfmri         ") == 1 and out.startswith("fmri         ")
 

@@ -28,7 +28,9 @@ def test_what_is_no_column_cannot_be_sorted_by(host: Target, column: str) -> Non
 
 def in_three_states(host: Target, service: Make) -> List[str]:
     """A failed, an online and a disabled service: the other way round than svcs sorts them."""
-    gone, up, bad = service(QUIET), service(QUIET), service(QUIET.replace(":true", "sh -c 'exit 95'", 1))
+    gone = service(QUIET)
+    up = service(QUIET)
+    bad = service(QUIET.replace(":true", "sh -c 'exit 95'", 1))
     host.do(f"svcadm disable {fmri(gone)}")
     host.reaches(gone, "disabled")
     host.reaches(up, "online")

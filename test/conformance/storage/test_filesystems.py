@@ -14,7 +14,9 @@ class Ufs:
     """A new UFS on a disk that may be overwritten; `block` and `raw` are its devices."""
 
     def __init__(self, host: Target, disk: str) -> None:
-        self.host, self.block, self.raw = host, disk, disk.replace("/dev/dsk/", "/dev/rdsk/", 1)
+        self.host = host
+        self.block = disk
+        self.raw = disk.replace("/dev/dsk/", "/dev/rdsk/", 1)
 
     def mount(self, options: str = "") -> None:
         self.host.do(f"mount -F ufs {options} {self.block} {PLACE}")

@@ -279,7 +279,8 @@ def test_an_exported_pool_is_imported_anywhere(host: Target, pool: str, other: T
 @row("ZPOOL-INUSE-05", "spa.c, spa_activity_check; zpool_import(3LIB)")
 def test_with_multihost_even_force_is_refused(host: Target, pool: str, other: Target) -> None:
     host.do(f"zpool set multihost=on {pool}")
-    number, name = host.do("hostid").strip(), host.do("uname -n").strip()
+    number = host.do("hostid").strip()
+    name = host.do("uname -n").strip()
     last = "Export the pool on the other system, then run 'zpool import'.\n"
     assert other.fails(f"zpool import {pool}") == (
         f"cannot import '{pool}': pool is imported on {name} (hostid: 0x{number})\n{last}")

@@ -49,7 +49,8 @@ def plain(host: Target, name: str) -> str:
 def test_a_server_in_a_zone_is_asked_only_through_addresses_of_the_zone(host: Target, shared: Zone,
                                                                         address: str) -> None:
     shared.adm("boot")
-    port, asked = next(PORTS), plain(host, address)
+    port = next(PORTS)
+    asked = plain(host, address)
     host.do(f"zlogin {shared.name} \"" + LISTEN.format(port).replace('"', '\\"') + "\"")
     host.until(f"zlogin {shared.name} test -s /tmp/heard{port}")
     host.do(f"ping {asked}")

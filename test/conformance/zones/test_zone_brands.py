@@ -17,7 +17,8 @@ class Pooled(Zone):
 
     def __init__(self, host: Target, other: Target, name: str) -> None:
         super().__init__(host, name)
-        self.other, self.path = other, f"/conf-zp/{name}"
+        self.other = other
+        self.path = f"/conf-zp/{name}"
 
     def on(self, host: Target) -> "Pooled":
         """Detached, its pool taken over, and configured there."""
@@ -148,7 +149,8 @@ def test_a_zone_with_later_packages_than_the_host_is_not_attached(host: Target, 
 @row("ZONE-IPKG-ATTACH-03", "omniosorg/pkg5, ipkg/attach: get_zonepath_ds of the parent directory")
 def test_a_zone_whose_parent_directory_is_no_dataset_is_not_attached(host: Target, pooled: Pooled) -> None:
     pooled.adm("detach")
-    dataset, path = f"conf-zp/{pooled.name}", "/conf-zp/plain/zone"
+    dataset = f"conf-zp/{pooled.name}"
+    path = "/conf-zp/plain/zone"
     host.do(f"zfs unmount {dataset}/ROOT/zbe && zfs set mountpoint={path} {dataset} && "
             f"zfs set mountpoint={path}/root {dataset}/ROOT/zbe && zfs mount -a && "
             f"zonecfg -z {pooled.name} set zonepath={path}")
@@ -248,7 +250,8 @@ def test_a_halt_waits_for_the_last_script_of_the_brand_and_a_shutdown_does_not(p
 def test_a_second_shutdown_is_refused_while_the_first_goes_on(host: Target, zone: Zone) -> None:
     zone.adm("boot")
     host.until(f"[ \"`svcs -z {zone.name} -Ho state milestone/multi-user-server`\" = online ]")
-    mark, slow = "/root/conf-stopping", "svc:/site/conf-slow:default"
+    mark = "/root/conf-stopping"
+    slow = "svc:/site/conf-slow:default"
     stop = method("stop", f"sh -c 'touch {mark}; while test -e {mark}; do sleep 0.1; done'")
     host.put(f"{zone.path}/root/root/conf-slow.xml",
              manifest("slow", method("start", ":true") + stop + duration("transient"), enabled=False))

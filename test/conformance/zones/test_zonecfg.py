@@ -59,7 +59,8 @@ def test_a_carriage_return_belongs_to_its_word(host: Target, zone_name: str) -> 
 @illumos
 @row("ZONECFG-FILE-03", "zonecfg_grammar.y: a newline or a semicolon ends a command")
 def test_a_last_line_without_a_newline_is_dropped(host: Target, zone_name: str) -> None:
-    file, start = f"/var/tmp/{zone_name}", f"create -F -b\nset zonepath={host.zones}/{zone_name}\n"
+    file = f"/var/tmp/{zone_name}"
+    start = f"create -F -b\nset zonepath={host.zones}/{zone_name}\n"
     for last, taken in (("set hostid=1845715f", False), ("set hostid=1845715f; set autoboot=true", True)):
         host.put(file, start + last)
         host.do(f"zonecfg -z {zone_name} -f {file}")

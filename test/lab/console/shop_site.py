@@ -16,7 +16,8 @@ ALERT = "alerts:\n  log: {type: syslog}\n"
 @contextmanager
 def running(folder, timeout="3s", more=MONITOR + ALERT):
     """The default time-out lets the hosts live through a browser that takes all processors."""
-    description, configuration = shop.lay_out(folder), folder / "cluster.yaml"
+    description = shop.lay_out(folder)
+    configuration = folder / "cluster.yaml"
     description.write_text(description.read_text().replace("lab: demo", f"lab: ui{os.getpid()}"))
     configuration.write_text(configuration.read_text().replace("timeout: 1s", f"timeout: {timeout}") + more)
     with Lab.up(description) as lab:

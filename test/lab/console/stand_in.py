@@ -26,7 +26,11 @@ class StandIn(socketserver.ThreadingUnixStreamServer):
 
     def __init__(self, path, status):
         super().__init__(str(path), Client)
-        self.status, self.entries, self.asked, self.rights, self.news = status, [], [], {}, threading.Condition()
+        self.status = status
+        self.entries = []
+        self.asked = []
+        self.rights = {}
+        self.news = threading.Condition()
 
     def show(self, status):
         with self.news:
@@ -52,7 +56,8 @@ class StandIn(socketserver.ThreadingUnixStreamServer):
 class Client(socketserver.StreamRequestHandler):
     def handle(self):
         with suppress(OSError, ValueError):
-            server, request = self.server, json.loads(self.rfile.readline())
+            server = self.server
+            request = json.loads(self.rfile.readline())
             server.asked.append(request)
             while status := server.status:
                 self.wfile.write(json.dumps(server.answer(request, status)).encode() + b"\n")

@@ -14,7 +14,8 @@ from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900), pytest.mark.xdist_group("alerting")]
 
-NET, WITHIN_S = 223, 240
+NET = 223
+WITHIN_S = 240
 WITNESS = f"10.{NET}.0.9"
 RESOURCE = "exec, start: /usr/bin/sleep 100000 &, probe: /usr/bin/test ! -e /tmp/broken, watch: {every: 3s}"
 #: Without restarts and failovers a failure lasts.
@@ -145,7 +146,8 @@ def test_the_other_node_sends_and_pings_while_the_leaders_alertd_hangs(observer,
         observer.until("critical", has=["group-unhealthy", ("alertd-down", "alertd", leader)])
         tested = site.lab.exec(leader, ["sundog", "alert", "test", "ops"])
         assert f"alertd does not work on {leader}" in tested.stderr
-        down, silent = site.until_opened("", [follower]), site.until_opened("alertd-down", [follower])
+        down = site.until_opened("", [follower])
+        silent = site.until_opened("alertd-down", [follower])
         assert down["subject"].startswith("CRITICAL: [site] ") and "down" in down["kinds"]
         assert site.received(follower, "pings")
     site.set_broken(False)

@@ -34,7 +34,8 @@ def console(lab, tmp_path_factory):
 
 @pytest.fixture(autouse=True)
 def answers_have_their_described_types(console, monkeypatch):
-    feed, errors = console.console.feeds["shop"], []
+    feed = console.console.feeds["shop"]
+    errors = []
 
     async def checked(request, within_s, ask=feed.ask):
         answer = await ask(request, within_s)
@@ -63,7 +64,8 @@ def alert(ask):
 def commands_are_understood(place):
     """`sundog` itself parses each command line that is shown."""
     for line in place.locator(".command code").all_inner_texts():
-        command, words = sundog, shlex.split(line)[1:]
+        command = sundog
+        words = shlex.split(line)[1:]
         while hasattr(command, "get_command"):
             command = command.get_command(None, words.pop(0))
             assert command, line
@@ -84,7 +86,8 @@ def carry_out(window, name, within=None, **fields):
 
 
 def test_a_group_is_moved_by_the_keyboard_alone(window, lab):
-    page, source = window.page, owner(lab, "db")
+    page = window.page
+    source = owner(lab, "db")
     target = [node for node in NODES if node != source][-1]
     for control in (window.main.get_by_role("link", name="shop"), window.chip(source, "db"), window.button("Move")):
         window.tab_to(control)
@@ -103,7 +106,8 @@ def test_a_group_is_moved_by_the_keyboard_alone(window, lab):
 
 
 def test_a_restart_brings_a_group_back_on_its_host(window, ask, lab):
-    host, epoch = owner(lab, "db"), ask("status")["status"]["groups"]["db"]["epoch"]
+    host = owner(lab, "db")
+    epoch = ask("status")["status"]["groups"]["db"]["epoch"]
     window.go("cluster/shop/groups/db")
     carry_out(window, "Restart")
     assert owner(lab, "db") == host and ask("status")["status"]["groups"]["db"]["epoch"] > epoch

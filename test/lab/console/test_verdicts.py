@@ -18,7 +18,10 @@ from unit.console.typed import type_errors
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600), pytest.mark.xdist_group("verdicts")]
 
-NET, NODES, DISK, WITHIN_S = 217, ("n1", "n2", "n3"), "c0t5d0s6", 120
+NET = 217
+NODES = ("n1", "n2", "n3")
+DISK = "c0t5d0s6"
+WITHIN_S = 120
 WITNESS = f"10.{NET}.0.9"
 QUORUM = f"""quorum:
   holders:

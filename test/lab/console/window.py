@@ -7,7 +7,8 @@ from playwright.sync_api import expect, sync_playwright
 from unit.console.served import PASSWORD, USER
 
 PATIENCE_MS = 60_000
-DESKTOP, PHONE = {"width": 1360, "height": 860}, {"width": 360, "height": 740}
+DESKTOP = {"width": 1360, "height": 860}
+PHONE = {"width": 360, "height": 740}
 #: The pages of the address bar take half of an idle browser's time. The rest is of Playwright's list, which this hides.
 UNWANTED = ("WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "WebUIOmniboxFullPopup", "AimEnabled", "LensOverlay",
             "AvoidUnnecessaryBeforeUnloadCheckSync", "DestroyProfileOnBrowserClose", "HttpsUpgrades", "MediaRouter",
@@ -33,7 +34,8 @@ def opened(browser, console, user=USER, **options):
     """A window after the login. A script error or a breach of the content policy fails the test."""
     with browser.new_context(**{"viewport": DESKTOP, "locale": "en-GB", **options}) as context:
         context.set_default_timeout(PATIENCE_MS)
-        page, errors = context.new_page(), []
+        page = context.new_page()
+        errors = []
         page.on("pageerror", lambda error: errors.append(error.stack))
         page.on("console", lambda line: "Content Security Policy" in line.text and errors.append(line.text))
         page.on("dialog", lambda dialog: dialog.accept())
@@ -51,7 +53,9 @@ def opened(browser, console, user=USER, **options):
 
 class Window:
     def __init__(self, page):
-        self.page, self.main, self.dialog = page, page.locator("main"), page.locator("dialog[aria-labelledby=action]")
+        self.page = page
+        self.main = page.locator("main")
+        self.dialog = page.locator("dialog[aria-labelledby=action]")
 
     def give_password(self):
         expect(self.page.locator("[name=password]")).to_be_focused()

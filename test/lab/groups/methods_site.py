@@ -31,7 +31,8 @@ class Site:
         """As sundog.solaris.run; a file that svccfg is to read goes along."""
         if argv[0] == SVCCFG:
             text = input if argv[2] == "-" else Path(argv[2]).read_text()
-            argv, input = ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"], text
+            argv = ["/bin/sh", "-c", "cat > /var/tmp/b && svccfg -f /var/tmp/b"]
+            input = text
         done = self.lab.exec(node, argv, check=False, timeout=timeout_s, input=input)
         return Done(tuple(argv), done.returncode, done.stdout, done.stderr, False, 0.0)
 

@@ -40,7 +40,8 @@ def site(keeper: Keeper) -> Kept:
 def test_the_group_comes_up_and_a_killed_daemon_moves_nothing(site: Kept) -> None:
     assert "10.81.0.100" in site.sh("n1", "ipadm show-addr")
     server = site.sh("n1", "svcs -H -o ctid svc:/system/sundog/resource/exec:tcp,server")
-    epoch, log = site.status("n1")["groups"]["tcp"]["epoch"], f"cat $(svcs -L {COORDINATOR})"
+    epoch = site.status("n1")["groups"]["tcp"]["epoch"]
+    log = f"cat $(svcs -L {COORDINATOR})"
     before = site.sh("n1", log)
     for _ in range(3):
         pid = site.pid("n1")
@@ -53,7 +54,8 @@ def test_the_group_comes_up_and_a_killed_daemon_moves_nothing(site: Kept) -> Non
     assert site.sh("n1", "svcs -H -o ctid svc:/system/sundog/resource/exec:tcp,server") == server
     assert site.sh("n1", log).removeprefix(before).count("adopts tcp (online)") == 3
     # An upgrade of the package restarts all of it at once.
-    pid, booted = site.pid("n1"), site.sh("n1", "cat /var/run/sundog/boot_id")
+    pid = site.pid("n1")
+    booted = site.sh("n1", "cat /var/run/sundog/boot_id")
     site.sh("n1", "svcadm restart sundog/failfast sundog/coordinator sundog/monitor")
     site.until("SMF starts another sundogd", lambda: site.pid("n1") not in ("", "-", pid))
     site.until("it answers", lambda: site.status("n1").get("lease_s"))

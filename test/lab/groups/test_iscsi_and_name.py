@@ -13,10 +13,15 @@ from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 
-NET, NODES, WITHIN_S = 131, ("n1", "n2"), 120
-SERVER, NAME = f"10.{NET}.0.53", "shop.example.test"
-TARGET, ANN = "iqn.2026-01.com.example:shop", "iqn.2026-01.com.example:ann"
-DEVICE, KEY = "/dev/zvol/rdsk/tank/disk1", "/etc/sundog/dns.key"
+NET = 131
+NODES = ("n1", "n2")
+WITHIN_S = 120
+SERVER = f"10.{NET}.0.53"
+NAME = "shop.example.test"
+TARGET = "iqn.2026-01.com.example:shop"
+ANN = "iqn.2026-01.com.example:ann"
+DEVICE = "/dev/zvol/rdsk/tank/disk1"
+KEY = "/etc/sundog/dns.key"
 RESOURCES = {
     "data": {"type": "zpool", "pool": "tank"},
     "disks": {"type": "iscsi-target", "target": TARGET, "volumes": ["tank/disk1"], "initiators": [ANN],

@@ -8,7 +8,8 @@ from lab.site import RESTARTS_WITHIN_S, Site, layout
 from sunlab.lab import Lab
 
 pytestmark = pytest.mark.lab
-NET, NODES = 211, ("n1", "n2")
+NET = 211
+NODES = ("n1", "n2")
 DISK = "c0t5d0s6"
 MONITOR = "svc:/system/sundog/monitor:default"
 #: As nginx does, it answers 403 for a folder without an index, and its start command returns when it listens.

@@ -178,7 +178,8 @@ def test_a_pool_moves_and_is_forced_only_by_a_permit(site: Site) -> None:
 
 
 def test_an_older_pool_of_the_same_name_is_never_taken_for_the_groups(site: Site) -> None:
-    known, words = "/var/run/sundog/force.known", "zpool start group=g resource=r pool=tank"
+    known = "/var/run/sundog/force.known"
+    words = "zpool start group=g resource=r pool=tank"
     other = site.sh("n1", "zpool create -o cachefile=none tank c0t2d0s0; zpool list -H -o guid tank; zpool export tank")
     ours = (set(re.findall(r"id: (\d+)", site.sh("n2", "zpool import"))) - {other}).pop()
     look = ("PYTHONPATH=/usr/lib/sundog/lib python3 -c 'from sundog.resource import zpool; from sundog.solaris.host "
@@ -216,7 +217,8 @@ def test_a_start_mounts_what_is_not_mounted_and_a_busy_pool_is_not_exported_and_
 
 
 def test_a_pool_is_online_only_with_its_file_systems_mounted(site: Site) -> None:
-    words, probe = "group=g resource=r pool=tank", f"{METHOD} zpool probe pool=tank || true"
+    words = "group=g resource=r pool=tank"
+    probe = f"{METHOD} zpool probe pool=tank || true"
     site.sh("n1", "mkdir -p /tank; touch /tank/stray")
     try:
         assert site.method("n1", f"zpool start {words}") == 96
@@ -238,8 +240,11 @@ def test_a_pool_is_online_only_with_its_file_systems_mounted(site: Site) -> None
 
 
 def test_nested_shares_start_in_any_order_and_a_lost_smb_share_is_noticed(site: Site) -> None:
-    smb, nfs, who = "path=/tank/files/win name=win", "path=/tank/files", "group=g resource=r"
-    server, instance = "svc:/network/smb/server:default", "svc:/system/sundog/resource/smb-share:g"
+    smb = "path=/tank/files/win name=win"
+    nfs = "path=/tank/files"
+    who = "group=g resource=r"
+    server = "svc:/network/smb/server:default"
+    instance = "svc:/system/sundog/resource/smb-share:g"
     site.sh("n1", "zpool import -o cachefile=none tank && mkdir -p /tank/files/win")
     site.lab.exec("n1", ["svccfg"], input=f"select {instance[:-2]}\nadd g\nselect g\naddpg sundog application\n"
                   "setprop sundog/path = astring: /tank/files/win\nsetprop sundog/name = astring: win\nrefresh\n")
@@ -260,7 +265,8 @@ def test_nested_shares_start_in_any_order_and_a_lost_smb_share_is_noticed(site: 
 
 def test_a_zone_is_configured_attached_booted_and_moves_and_its_server_is_reached_through_its_own_address_only(
         site: Site) -> None:
-    pool, words = "group=g resource=d pool=tank", "zone=web2 config=/etc/sundog/files/web2.cfg"
+    pool = "group=g resource=d pool=tank"
+    words = "zone=web2 config=/etc/sundog/files/web2.cfg"
     assert site.method("n2", f"zpool start {pool}") == 0
     assert site.method("n2", f"zone start group=g resource=z {words}") == 1       # never installed
     site.sh("n2", "zoneadm -z web2 install && zoneadm -z web2 detach")
@@ -283,7 +289,8 @@ def test_a_zone_is_configured_attached_booted_and_moves_and_its_server_is_reache
 
 def test_a_zone_starts_again_when_somebody_took_its_pool_away_and_when_that_is_full(site: Site) -> None:
     """zfs-fuse refuses `zfs set` then, and so the detach; illumos lets it use what it keeps back (dsl_synctask.h)."""
-    pool, words = "group=g resource=d pool=tank", "zone=web1 config=/etc/sundog/files/web1.cfg"
+    pool = "group=g resource=d pool=tank"
+    words = "zone=web1 config=/etc/sundog/files/web1.cfg"
     start, stop = (f"zone {method} group=g resource=z {words}" for method in ("start", "stop"))
     site.install("n1", "web1")
     assert site.method("n1", f"zpool start {pool}") == site.method("n1", start) == 0
@@ -306,7 +313,8 @@ def test_a_zone_starts_again_when_somebody_took_its_pool_away_and_when_that_is_f
 
 
 def test_a_zone_goes_on_after_each_crash_of_its_owner_on_the_other_host_and_on_the_same(site: Site) -> None:
-    zone, root = "zone=web1 config=/etc/sundog/files/web1.cfg", "/tank/web1/root/root"
+    zone = "zone=web1 config=/etc/sundog/files/web1.cfg"
+    root = "/tank/web1/root/root"
     site.install("n1", "web1")
     for number, node in enumerate(("n1", "n2", "n2")):
         site.take(node, zone)
@@ -322,7 +330,8 @@ def test_a_zone_goes_on_after_each_crash_of_its_owner_on_the_other_host_and_on_t
 
 
 def test_the_address_of_a_zone_with_a_stack_of_its_own_is_watched_there(site: Site) -> None:
-    pool, words = "group=g resource=d pool=tank", "zone=web4 config=/etc/sundog/files/web4.cfg"
+    pool = "group=g resource=d pool=tank"
+    words = "zone=web4 config=/etc/sundog/files/web4.cfg"
     address = "group=g resource=i address=10.79.0.106/24 zone=web4"
     assert site.method("n3", f"zpool start {pool}") == 0
     site.sh("n3", "zonecfg -z web4 -f /etc/sundog/files/web4.cfg && zoneadm -z web4 install && zoneadm -z web4 detach")
@@ -399,7 +408,8 @@ def test_the_instances_of_a_configuration_work_under_smf_and_can_be_written_twic
                                            ("n3", complete.COMPLETE)])
 def test_instances_are_finished_wherever_svccfg_was_killed(site: Site, node: str, add: str) -> None:
     cluster = parse(CLUSTER, name="test", types=parameters(), files={})
-    run, lines_left = partial(site.run_on, node), 0
+    run = partial(site.run_on, node)
+    lines_left = 0
 
     def killed(argv: Sequence[str], **more: Any) -> Done:
         """Ends the coordinator with its svccfg, after so many lines of the batch that writes the properties."""

@@ -11,7 +11,9 @@ from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400), pytest.mark.xdist_group("restarts")]
 NET = 153
-EXEC, WEB, ALERTS = "svc:/system/sundog/resource/exec:", "svc:/site/web:default", "/var/tmp/alerts"
+EXEC = "svc:/system/sundog/resource/exec:"
+WEB = "svc:/site/web:default"
+ALERTS = "/var/tmp/alerts"
 #: `sh /opt/serve NAME` notes its start, and leaves a process. `sh /opt/halt NAME` notes its stop, and ends nothing.
 SERVE = "echo start >> /var/tmp/$1.log\nsleep 100000 &\necho $! > /var/tmp/$1.pid\n"
 HALT = "echo stop >> /var/tmp/$1.log\n"
@@ -53,7 +55,8 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Watched]:
     alert = "alerts: {note: {type: command, run: /usr/bin/sh /opt/alert}}"
     file = lay_out(tmp_path_factory.mktemp("restarts"), f"rs{os.getpid() % 100000}", NET, GROUPS, files=FILES,
                    order=manual, more=[alert])
-    plan, config = json.loads(file.read_text()), file.with_name("cluster.yaml")
+    plan = json.loads(file.read_text())
+    config = file.with_name("cluster.yaml")
     plan["nodes"]["n1"]["platform"] = "solaris11.4"
     file.write_text(json.dumps(plan))
     config.write_text(config.read_text().replace("timeout: 3s", f"timeout: {RESTARTS_WITHIN_S}s"))

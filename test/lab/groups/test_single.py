@@ -58,7 +58,8 @@ def test_a_fault_of_the_host_is_shown_until_it_is_repaired(site):
 
 
 def test_host_monitors_read_the_commands_of_a_host_and_a_zone_while_the_coordinator_stands_still(site):
-    coordinator, boot = site.pid("n1"), site.lab.pid("n1")
+    coordinator = site.pid("n1")
+    boot = site.lab.pid("n1")
     site.sh("n1", f"kill -STOP {coordinator}")
     try:
         site.sh("n1", "zpool create -f -o cachefile=none shop c0t1d0s0\n"

@@ -13,7 +13,8 @@ from sunlab.lab import Lab
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 
 NET = 163
-A, B = "c0t1d0s0", "c0t2d0s0"
+A = "c0t1d0s0"
+B = "c0t2d0s0"
 PATIENCE_S = 180.0
 WRITE = """
 import os, sys

@@ -12,7 +12,9 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(240), pytest.mark.xdist_group
 NET = 137
 POOL, DB, APP = (f"svc:/system/sundog/resource/{name}" for name in ("zpool:files,data", "exec:files,db",
                                                                     "exec:files,app"))
-NOTES, SLOW, BROKEN = "/var/tmp/notes", "/var/tmp/slow", "/var/tmp/broken"
+NOTES = "/var/tmp/notes"
+SLOW = "/var/tmp/slow"
+BROKEN = "/var/tmp/broken"
 #: A database that recovers on its pool for as long as SLOW is there, and notes what it finds.
 DATABASE = f"""#!/bin/sh
 if [ -f /files/db/data ]; then found=mounted; else found=gone; fi
@@ -117,7 +119,8 @@ def test_svcadm_restart_of_the_pool_waits_for_a_start_method_on_it_and_restarts_
 
 def test_a_resource_that_is_added_restarts_the_groups_own_instance_and_nothing_else(site: Watched) -> None:
     here, _ = site.places("files")
-    group, gate = "svc:/system/sundog/group:files", "/var/tmp/gate"
+    group = "svc:/system/sundog/group:files"
+    gate = "/var/tmp/gate"
     for node in site.nodes:
         site.sh(node, f"echo 'until [ -f {gate} ]; do sleep 0.1; done; sleep 100000 &' > /opt/late")
     site.sh("n1", "(cat /etc/sundog/cluster.yaml; echo '      late: {type: exec, start: /usr/bin/sh /opt/late}') "

@@ -10,7 +10,8 @@ from sunlab.lab import Lab
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 
 NODES = ("n1", "n2", "n3")
-NET, POOL_NET = 171, 172
+NET = 171
+POOL_NET = 172
 WITHIN_S = 90
 #: A server that holds a lock as a real one holds its port, and a probe that asks for the lock on its own host.
 SERVE = "/usr/bin/flock -n /var/run/{0}.lock /usr/bin/sleep 100000"

@@ -51,7 +51,8 @@ def test_a_vnic_in_a_namespace_of_its_own_has_its_own_mac_and_talks_to_the_netwo
 
 @pytest.mark.timeout(240)
 def test_a_vnic_is_well_while_its_zone_has_it_and_clients_hear_where_the_zone_is(lab: Lab) -> None:
-    site, nic = Site(lab), "group=g resource=nic vnic=app0 over=net0"
+    site = Site(lab)
+    nic = "group=g resource=nic vnic=app0 over=net0"
     zone = "group=g resource=zone zone=app config=/var/tmp/app.cfg"
     for node, disk, listed in (("n1", "c0t1d0s0", ["app0"]), ("n2", "c0t2d0s0", ["app0", "app/app0"])):
         site.permits(node)

@@ -74,7 +74,8 @@ def with_namesakes(tmp_path: Path) -> Iterator[Watched]:
                        disks={"c0t3d0s0": {"size": "64M"}, "c0t4d0s0": {"size": "64M"}})
     facts = json.loads(lab_file.read_text())
     shared = ["c0t1d0s0", "c0t5d0s6"]
-    facts["nodes"]["n1"]["disks"], facts["nodes"]["n2"]["disks"] = [*shared, "c0t3d0s0"], [*shared, "c0t4d0s0"]
+    facts["nodes"]["n1"]["disks"] = [*shared, "c0t3d0s0"]
+    facts["nodes"]["n2"]["disks"] = [*shared, "c0t4d0s0"]
     lab_file.write_text(json.dumps(facts))
     with Lab.up(lab_file) as lab:
         for node in ("n1", "n2"):

@@ -11,7 +11,8 @@ from lab.two_hosts import ensure_on, plan, until, write_fsynced
 from sunlab.lab import Lab, LabError
 
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("disk-faults")]
-DISK, RAW = "c0t1d0s0", "/dev/rdsk/c0t1d0s0"
+DISK = "c0t1d0s0"
+RAW = "/dev/rdsk/c0t1d0s0"
 #: Says each number once its fsync has come back.
 COUNTS = """
 import os

@@ -47,7 +47,8 @@ def ended_in_time(site: Site, command: str) -> None:
     site.until("the old one is another boot", lambda: site.lab.init_pids().get(old, before) != before, 30)
     site.lab.wait_booted(old)
     site.until("the new one has written", lambda: site.sh(new, "head -1 /var/tmp/alive", check=False))
-    last, first = float(site.sh(old, "tail -1 /var/tmp/alive")), float(site.sh(new, "head -1 /var/tmp/alive"))
+    last = float(site.sh(old, "tail -1 /var/tmp/alive"))
+    first = float(site.sh(new, "head -1 /var/tmp/alive"))
     assert last < first, f"{old} wrote for {last - first:.1f} s beside {new}"
 
 

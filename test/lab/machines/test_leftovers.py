@@ -75,7 +75,8 @@ def test_nothing_is_left_of_a_lab_with_zones_addresses_pools_and_a_dead_node(tmp
         hosts.sh("n1", "ipadm create-addr -t -T static -a 10.0.0.99/24 net0/x")
         lab.kill("n2")
         had = members(name) | supplies(lab)
-        spaces, there = namespaces(sorted(had)) - own, set(processes())
+        spaces = namespaces(sorted(had)) - own
+        there = set(processes())
         assert len(had) > 4
         assert len(spaces) > len(NAMESPACES)
         assert mounts_anywhere(name)

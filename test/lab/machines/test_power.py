@@ -114,7 +114,8 @@ def test_a_frozen_host_can_be_killed(lab: Lab) -> None:
 
 
 def test_a_host_that_resets_itself_just_before_it_is_frozen_boots(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    old, pause = lab.pid("n1"), network.pause
+    old = lab.pid("n1")
+    pause = network.pause
 
     def late(*arguments: Any) -> None:
         if old in lab.init_pids().values():

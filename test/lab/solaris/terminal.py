@@ -27,7 +27,8 @@ class Terminal:
                     self.said += os.read(self.master, 4096).decode()
                 except OSError:
                     assert re.search(pattern, self.said), self.said
-        said, self.said = self.said, ""
+        said = self.said
+        self.said = ""
         return said
 
     def type(self, text: str) -> None:

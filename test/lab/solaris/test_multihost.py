@@ -56,7 +56,8 @@ def sequence(lab: Lab, node: str) -> int:
 
 
 def beating(lab: Lab, node: str) -> None:
-    first, deadline = sequence(lab, node), time.monotonic() + 20
+    first = sequence(lab, node)
+    deadline = time.monotonic() + 20
     while sequence(lab, node) == first:
         assert time.monotonic() < deadline, "nobody renews the record"
         time.sleep(0.02)

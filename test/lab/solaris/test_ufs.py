@@ -11,7 +11,8 @@ from lab.two_hosts import ensure_on, until, write_fsynced
 from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("ufs")]
-DSK, RDSK = "/dev/dsk/c0t1d0s0", "/dev/rdsk/c0t1d0s0"
+DSK = "/dev/dsk/c0t1d0s0"
+RDSK = "/dev/rdsk/c0t1d0s0"
 
 
 @pytest.fixture(scope="module")

@@ -49,7 +49,8 @@ def lab() -> Iterator[Lab]:
 
 
 def test_what_the_page_has_typed_makes_a_cluster_and_prints_what_it_says(lab: Lab) -> None:
-    code, waiting = "", {}
+    code = ""
+    waiting = {}
     for step in steps(PAGE.read_text(encoding="utf-8")):
         until = time.monotonic() + WITHIN_S
         while True:

@@ -84,7 +84,8 @@ def test_a_group_that_one_host_cannot_set_up_fails_apply_and_runs_elsewhere(site
 
     site.until("every node knows", lambda: all(failures(site, node) == [("n2", "bad")] for node in NODES))
     assert said in " ".join(site.sh("n3", "sundog status").split())
-    bad, good = Site(site.lab, NODES, "bad"), Site(site.lab, NODES, "good")
+    bad = Site(site.lab, NODES, "bad")
+    good = Site(site.lab, NODES, "good")
     site.until("each group runs where it can", lambda: (bad.owner("n3"), good.owner("n3")) == ("n1", "n2"), 60)
     assert site.status("n3")["groups"]["bad"]["failures"] == [], "n2 was not even tried"
     again = site.lab.exec("n3", [*apply[:2], "/etc/sundog/cluster.yaml", "--json"], check=False, timeout=120)

@@ -12,7 +12,8 @@ from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 
-NET, PORT = 98, 8000
+NET = 98
+PORT = 8000
 
 
 @pytest.fixture

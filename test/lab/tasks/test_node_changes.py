@@ -12,7 +12,9 @@ from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 
-NET, NODES, WITHIN_S = 187, ("n1", "n2", "n3"), 90
+NET = 187
+NODES = ("n1", "n2", "n3")
+WITHIN_S = 90
 FILE = "/etc/sundog/cluster.yaml"
 ADD = f"node add n4 --address 10.{NET}.0.4 --address 192.168.{NET}.4"
 

@@ -58,7 +58,8 @@ def test_a_host_compiles_before_its_daemons_restart_and_nothing_is_left_after_an
         site: Site, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert site.sh("n1", COMPILED_ON_IMPORT) == ""
     publish_without_byte_code(site, tmp_path, monkeypatch)
-    boot, coordinator = site.lab.pid("n1"), site.pid("n1")
+    boot = site.lab.pid("n1")
+    coordinator = site.pid("n1")
     assert pkg(site, "update").returncode == 4
     assert pkg(site, "set-publisher", "-g", "/var/tmp/repo", "sundog").returncode == 0
     assert pkg(site, "update", "--deny-new-be", "sundog").returncode == 0

@@ -15,7 +15,9 @@ from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(120)]
 
-APP, TWO, SLOW = "svc:/site/app:default", "svc:/site/app:two", "svc:/site/slow:default"
+APP = "svc:/site/app:default"
+TWO = "svc:/site/app:two"
+SLOW = "svc:/site/slow:default"
 MANIFEST = """<!DOCTYPE service_bundle SYSTEM '/usr/share/lib/xml/dtd/service_bundle.dtd.1'>
 <service_bundle type='manifest' name='app'><service name='site/app' type='service' version='1'>
 <create_default_instance enabled='true'/>
@@ -35,7 +37,8 @@ class Image:
     """A live image: the node's services as pkg sees and changes them."""
 
     def __init__(self, lab: Lab, platform: str) -> None:
-        self.lab, self.platform = lab, platform
+        self.lab = lab
+        self.platform = platform
 
     def call(self, *argv: str) -> "subprocess.CompletedProcess[str]":
         return self.lab.exec("n1", list(argv), check=False)
@@ -109,7 +112,8 @@ def test_patterns_are_resolved_by_svcs(app: Image) -> None:
 
 
 def test_a_restart_and_a_refresh_take_effect(app: Image) -> None:
-    starts, refreshed = app.lines("/var/tmp/starts"), app.lines("/var/tmp/refreshed")
+    starts = app.lines("/var/tmp/starts")
+    refreshed = app.lines("/var/tmp/refreshed")
     assert app.call("/usr/sbin/svcadm", "refresh", APP).returncode == 0
     app.until(f"[ $(cat /var/tmp/refreshed | wc -l) -gt {refreshed} ]")
     assert app.call("/usr/sbin/svcadm", "restart", APP).returncode == 0
@@ -167,7 +171,8 @@ def test_synchronous_actuators_have_done_it_when_they_return(app: Image) -> None
     if app.platform == "illumos":
         assert [app.call("/usr/sbin/svcadm", verb, "-s", APP).returncode for verb in ("refresh", "restart")] == [2, 2]
         return
-    starts, refreshed = app.lines("/var/tmp/starts"), app.lines("/var/tmp/refreshed")
+    starts = app.lines("/var/tmp/starts")
+    refreshed = app.lines("/var/tmp/refreshed")
     for words in (["refresh", "-s", "-T 60"], ["restart", "-s", "-T 60"], ["disable", "-s", "-t"],
                   ["enable", "-s", "-T 60"]):
         assert app.call("/usr/sbin/svcadm", *words, APP).returncode == 0, words

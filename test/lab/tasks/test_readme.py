@@ -99,7 +99,9 @@ def with_package(line: str, path: str) -> str:
 def install(site: Site, block: str) -> str:
     """Returns the line that builds the package."""
     (_, build_line), *rest = commands(block)
-    package, code, waiting = build(site, build_line), "", []
+    package = build(site, build_line)
+    code = ""
+    waiting = []
     for host, line in rest:
         if line.startswith(("sundog init", "sundog invite", "sundog join")):
             terminal = Terminal(site.lab, Step(host, line, ANSWERS), code).run()

@@ -15,7 +15,9 @@ from sunlab.lab import Lab
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 
 PAGE = Path(__file__).parents[3] / "docs/disaster-recovery.md"
-NET, NODES, WITHIN_S = 186, ("n1", "n2"), 90
+NET = 186
+NODES = ("n1", "n2")
+WITHIN_S = 90
 QUORUM = "quorum: {holders: {disk1: {type: disk, device: /dev/rdsk/c0t5d0s6}}}"
 MORE = """  spare:
     nodes: [n1, n2]

@@ -12,7 +12,8 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(900)]
 
 NET = 171
 PAGE = Path(__file__).parents[3] / "docs/disaster-recovery.md"
-BACKUP, PASSPHRASE = "/root/cluster.backup", "correct horse battery\n"
+BACKUP = "/root/cluster.backup"
+PASSPHRASE = "correct horse battery\n"
 VOTES = "/dev/rdsk/c0t3d0s0"
 DISKS = {"c0t1d0s0": {"size": "96M"}, "c0t2d0s0": {"size": "96M", "faults": True}, "c0t3d0s0": {"size": "8M"}}
 SCRIPT = "#!/bin/sh\n/usr/bin/sleep 100000 &\n"

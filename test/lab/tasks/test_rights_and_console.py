@@ -14,7 +14,9 @@ from sunlab.lab import Lab
 from unit.console.served import Browser
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
-NODES, PASSWORD, PATIENCE_S = ("n1", "n2", "n3"), "pässword 1", 90
+NODES = ("n1", "n2", "n3")
+PASSWORD = "pässword 1"
+PATIENCE_S = 90
 TASKS = (Path(__file__).parents[3] / "docs/tasks.md").read_text(encoding="utf-8")
 WEB = """  web:
     nodes: [n1, n2, n3]

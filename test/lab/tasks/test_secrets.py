@@ -12,7 +12,8 @@ from sundog.config.edit import without_node
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 
 NET = 172
-FIRST, SECOND = "first pass phrase", "Zweites-Paßwort"
+FIRST = "first pass phrase"
+SECOND = "Zweites-Paßwort"
 MONITOR = "monitors: {mail: {type: pop3, host: 127.0.0.1, user: m, password_file: /etc/sundog/mail}}"
 
 

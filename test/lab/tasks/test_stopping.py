@@ -87,7 +87,8 @@ def test_a_group_runs_on_through_a_stretch_another_timeout_and_the_end_of_all_co
     suspend, disable, enable, resume = lines("Stop Sundog while the groups run on")
     three.until("all know each other", lambda: all(one["version"] for one in three.status("n2")["nodes"].values()), 60)
     three.bring("n1", "n2", 60)
-    pid, plain = server(three), limits(three)
+    pid = server(three)
+    plain = limits(three)
 
     assert f"after {3 * RESTARTS_WITHIN_S} s" in three.sh("n2", stretch) and "storage firmware" in three.sh("n2", show)
     three.until("SMF has the longer limits", lambda: limits(three) == [3 * limit_s for limit_s in plain])

@@ -9,8 +9,10 @@ from sunlab.lab import Lab
 
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(400)]
 
-NODES, NET = ("n1", "n2", "n3"), 213
-FILE, STARTS = "/var/tmp/new.yaml", "/var/tmp/starts"
+NODES = ("n1", "n2", "n3")
+NET = 213
+FILE = "/var/tmp/new.yaml"
+STARTS = "/var/tmp/starts"
 SERVER = "exec, start: /usr/bin/sleep 100000 &"
 BROKEN = f"exec, start: '/usr/bin/touch {STARTS}; exit 1'"
 IP = f"      ip:     {{type: floating-ip, address: 10.{NET}.0.100/24}}\n"
@@ -92,7 +94,8 @@ def ann(site):
 
 
 def test_an_address_that_nothing_needs_changes_and_goes_while_the_server_runs_on(ann):
-    server, epoch = ann.server(), ann.group()["epoch"]
+    server = ann.server()
+    epoch = ann.group()["epoch"]
     ann.edits((".0.100/", ".0.101/"))
     assert "tcp: restarts ip; keeps running server" in ann.types(f"sundog diff {FILE}")
     assert "restart tcp (only ip)" in ann.types(f"sundog apply {FILE}", 1)
@@ -105,7 +108,8 @@ def test_an_address_that_nothing_needs_changes_and_goes_while_the_server_runs_on
 
 
 def test_an_address_of_another_machine_is_refused_and_without_the_check_rolled_back(ann):
-    server, version = ann.server(), ann.version()
+    server = ann.server()
+    version = ann.version()
     ann.site.sh("n3", f"ipadm create-addr -t -T static -a 10.{NET}.0.77/24 net0/other")
     ann.edits((".0.100/", ".0.77/"))
     assert f"another machine answers for 10.{NET}.0.77" in ann.types(f"sundog check {FILE}", 2)
@@ -142,7 +146,8 @@ def test_a_group_that_does_not_start_is_rolled_back_on_its_node_though_the_termi
 
 
 def test_a_server_that_starts_and_fails_its_monitor_is_rolled_back(ann):
-    version, epoch = ann.version(), ann.group()["epoch"]
+    version = ann.version()
+    epoch = ann.group()["epoch"]
     ann.edits((SERVER, "exec, start: '/usr/bin/touch /var/tmp/ill; /usr/bin/sleep 100000 &', "
                "stop: /usr/bin/rm /var/tmp/ill"))
     told = json.loads(ann.types(f"sundog apply {FILE} --yes --rollback --json 2>/dev/null", 1))

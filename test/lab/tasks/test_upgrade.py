@@ -47,7 +47,8 @@ def released(folder: Path, commit: str) -> Path:
 @pytest.fixture
 def old(commit: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
     """Three hosts with the package of that release, and a group on n1. Its instances have dots."""
-    tree, install = released(tmp_path / "released", commit), image.install_product
+    tree = released(tmp_path / "released", commit)
+    install = image.install_product
 
     def install_old(target: Path) -> None:
         with monkeypatch.context() as change:

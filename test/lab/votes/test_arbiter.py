@@ -57,7 +57,8 @@ def test_the_survivor_of_two_takes_over_by_its_target_and_takes_the_other_in_aga
 
 
 def test_the_host_that_is_cut_off_resets_itself_and_the_other_takes_over(site: Kept) -> None:
-    boot, survivor = site.status("n1")["nodes"]["n1"]["boot_id"], site.pid("n2")
+    boot = site.status("n1")["nodes"]["n1"]["boot_id"]
+    survivor = site.pid("n2")
     site.lab.cut("n1")
     site.until("n2 has the group", lambda: site.owner("n2") == "n2", 60)
     site.lab.heal()

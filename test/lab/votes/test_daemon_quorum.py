@@ -75,7 +75,8 @@ def test_the_key_is_changed_while_all_coordinators_are_disabled(site: Kept) -> N
 
 def stays_out(site: Kept, node: str) -> None:
     """For three timeouts it neither leads nor has a lease, and nothing runs there."""
-    until, answers = time.monotonic() + 9, 0
+    until = time.monotonic() + 9
+    answers = 0
     while time.monotonic() < until or answers < 3:
         status = site.status(node)
         answers += bool(status)

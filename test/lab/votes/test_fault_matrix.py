@@ -122,7 +122,8 @@ def equipped(folder: Path) -> Path:
     """A lab of two such hosts, their controllers on a network of their own."""
     file = layout(folder, "mxe", 86, NODES, quorum=QUORUM, links=LINKS, serial=(dict.fromkeys(NODES, SERIAL),),
                   disks={DISK: {"size": "8M", "faults": True}}, files={})
-    lab, cluster = json.loads(file.read_text()), yaml.safe_load((folder / "cluster.yaml").read_text())
+    lab = json.loads(file.read_text())
+    cluster = yaml.safe_load((folder / "cluster.yaml").read_text())
     lab["networks"]["admin"] = {"subnet": "172.31.86.0/24"}
     cluster["fence"] = {}
     for number, node in enumerate(NODES, 1):

@@ -20,7 +20,8 @@ AWAY = "nodes:\n  away: {votes: 0, addresses: [10.94.0.9]}\n"
 
 @pytest.fixture
 def site(tmp_path: Path) -> Iterator[Site]:
-    plan, chance = layout(tmp_path, "frag", 94, NODES), random.Random(1)
+    plan = layout(tmp_path, "frag", 94, NODES)
+    chance = random.Random(1)
     names = ["g" + "".join(chance.choices(string.ascii_letters + string.digits, k=31)) for _ in range(GROUPS)]
     file = tmp_path / "cluster.yaml"
     file.write_text(file.read_text().replace("nodes:\n", AWAY, 1) + "".join(

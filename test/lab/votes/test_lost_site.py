@@ -13,7 +13,8 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(600)]
 
 PAGE = Path(__file__).parents[3] / "docs/disaster-recovery.md"
 NET = 171
-OLD_DISK, NEW_DISK = "c0t5d0s6", "c0t6d0s6"
+OLD_DISK = "c0t5d0s6"
+NEW_DISK = "c0t6d0s6"
 
 
 def two_and_a_disk(folder: Path) -> Path:

@@ -12,7 +12,9 @@ from lab.site import RESTARTS_WITHIN_S, layout
 pytestmark = [pytest.mark.lab, pytest.mark.timeout(300), pytest.mark.xdist_group("paused-disk")]
 
 NODES = ("n1", "n2")
-VOTE_DISK, DATA_DISK, VAR_DISK = "c0t5d0s6", "c0t1d0s0", "c0t2d0s0"
+VOTE_DISK = "c0t5d0s6"
+DATA_DISK = "c0t1d0s0"
+VAR_DISK = "c0t2d0s0"
 PAUSE_S = 20.0
 #: Each health check of the server adds a line.
 CHECKS = "/tmp/checks"

@@ -21,7 +21,8 @@ pytestmark = [pytest.mark.lab, pytest.mark.timeout(900), pytest.mark.xdist_group
 
 NODES = ("n1", "n2", "n3")
 NET = 88
-POOL, OTHER = "c0t3d0s0", "c0t4d0s0"
+POOL = "c0t3d0s0"
+OTHER = "c0t4d0s0"
 DISKS = [f"/dev/rdsk/{POOL}", f"/dev/rdsk/{OTHER}"]
 KEYS = {node: key("site", node) for node in NODES}
 MANUAL = {"type": "manual"}

@@ -59,7 +59,8 @@ class ConfigFaults(Part):
         return True
 
     def _give_address(self, group: str, address: Cidr) -> None:
-        cluster, machine = self.world.cluster, self.machine()
+        cluster = self.world.cluster
+        machine = self.machine()
         taken = any(address in one.words for other in cluster.groups.values() for one in other.resources)
         if machine is not None and group in cluster.groups and not taken:
             self.world.apply(with_address(cluster, group, address), machine.key)
@@ -71,7 +72,8 @@ class ConfigFaults(Part):
                 self.world.ask(op, group, at=machine.key)
 
     def _exchange(self, one: str, other: str) -> None:
-        cluster, machine = self.world.cluster, self.machine()
+        cluster = self.world.cluster
+        machine = self.machine()
         groups = cluster.groups
         if machine is not None and one in groups and other in groups:
             self.world.apply(replace(cluster, groups={
@@ -80,7 +82,8 @@ class ConfigFaults(Part):
 
     def _rename(self, group: str) -> None:
         """No name comes twice: the epochs of a group that is gone are forgotten."""
-        cluster, machine = self.world.cluster, self.machine()
+        cluster = self.world.cluster
+        machine = self.machine()
         if machine is not None and group in cluster.groups:
             name = f"{group.partition('.')[0]}.{len(self.world.configurations)}"
             self.world.apply(replace(cluster, groups={

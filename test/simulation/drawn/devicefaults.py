@@ -27,7 +27,8 @@ class DeviceFaults(Part):
     def _suspend(self, machine: "Machine") -> None:
         """illumos looks at the time-of-day chip each second, and lets alone what is less than 2 s off."""
         machine.suspend()
-        pause_s, seen_in_s = self.a_while(), self.random.choice((0.0, 0.0, 0.4, 0.9))
+        pause_s = self.a_while()
+        seen_in_s = self.random.choice((0.0, 0.0, 0.4, 0.9))
         unseen_s = float("inf") if seen_in_s and pause_s < _UNSEEN_S else seen_in_s
         self.later(pause_s, lambda: machine.thaw(unseen_s))
 
@@ -73,7 +74,8 @@ class DeviceFaults(Part):
         return True
 
     def operator_fences(self) -> bool:
-        device, machine = self._device(), self.machine()
+        device = self._device()
+        machine = self.machine()
         if device is None or machine is None:
             return False
         self.world.ask_fence(self.random.choice(("fence", "fence-forced")), device.node, machine.key)

@@ -32,7 +32,8 @@ class Storm(TimingFaults, WireFaults, DeviceFaults, ConfigFaults, IllFaults, Lea
 
     def __init__(self, world: World, every_s: float = 4.0, factors: Optional[Mapping[str, float]] = None,
                  script: Optional[Sequence[Fault]] = None, weights: Optional[Mapping[str, float]] = None) -> None:
-        self.world, self.every_s = world, every_s
+        self.world = world
+        self.every_s = every_s
         self.random = Draws(Random(world.seed ^ 0x570))
         self.faults: List[Fault] = []
         self.over = False

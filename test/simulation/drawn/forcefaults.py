@@ -45,7 +45,8 @@ class ForceFaults(Part):
 
     def _force(self, survivors: Sequence[str], lost: Sequence[Machine], holders: Sequence[str], until: float) -> None:
         """The operator confirms only when every host that the command names as lost is off, and else tries again."""
-        world, generations = self.world, self.world.invariants.generations
+        world = self.world
+        generations = self.world.invariants.generations
         for machine in lost:
             machine.power_off("its site is lost")
         at = next((key for key in survivors if world.is_up(key) and world.machines[key].is_idle), None)

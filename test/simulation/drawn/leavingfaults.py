@@ -33,7 +33,9 @@ class LeavingFaults:
         def ask(op: str, machine: "Machine") -> None:
             self.world.ask(op, group, node, machine.key, names=said if op == upkeep.SUSPEND else ())
 
-        what, group, node = self.random.choice(("cluster", "group", "node", "node")), "", ""
+        what = self.random.choice(("cluster", "group", "node", "node"))
+        group = ""
+        node = ""
         if what == "group":
             group = self.random.choice(sorted(self.world.cluster.groups))
         elif what == "node":
@@ -61,7 +63,8 @@ class LeavingFaults:
         if not self._is_same(machine, run) or machine.node is None or machine.smf is None:
             self._fit(machine)                          # it has died over that, and begins again as any other
             return
-        late, active = self.world.now >= until, any(map(machine.smf.is_active, self.world.cluster.groups))
+        late = self.world.now >= until
+        active = any(map(machine.smf.is_active, self.world.cluster.groups))
         if self.world.is_up(machine.key) and not active \
                 and (late or not machine.node.ledger.held(machine.name, machine.boot_id)):
             self._retire(machine, run)

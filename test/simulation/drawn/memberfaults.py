@@ -7,7 +7,9 @@ from sundog.config.model import Cluster, NodeSpec
 from sundog.core.lead import departure, requests
 from sundog.core.vote import voters
 
-_FEWEST, _MOST = 2, 6                   # nodes
+# nodes
+_FEWEST = 2
+_MOST = 6
 _LOOK_S = 0.3
 _PATIENCE_S = 40.0
 
@@ -21,7 +23,8 @@ class MemberFaults(Part):
 
     def node_joins(self) -> bool:
         """A new host, or one that was taken out and has its old files. Some are switched on before they are named."""
-        at, cluster = self.machine(), self.world.cluster
+        at = self.machine()
+        cluster = self.world.cluster
         if at is None or len(cluster.nodes) >= _MOST:
             return False
         known = sorted(key for key in self.world.machines if key not in cluster.nodes)
@@ -49,14 +52,16 @@ class MemberFaults(Part):
         """With the file that the operator has copied there."""
         machine = self.world.machines[name]
         machine.kill_daemon()
-        machine.cluster, machine.left = cluster, ""
+        machine.cluster = cluster
+        machine.left = ""
         if machine.power:
             machine.start_daemon()
         machine.power_on()
 
     def node_leaves(self) -> bool:
         """As `sundog node remove` of this or an earlier version; impatient operators try at once, and are refused."""
-        at, cluster = self.machine(), self.world.cluster
+        at = self.machine()
+        cluster = self.world.cluster
         name = self.random.choice(sorted(cluster.nodes))
         if at is None or len(cluster.nodes) <= _FEWEST or not voters.wanted(emptied(cluster, name)):
             return False
@@ -68,7 +73,8 @@ class MemberFaults(Part):
 
     def _take_out(self, name: str, until: float, in_steps: bool) -> None:
         """Until it is out. Others may have applied what names it for a group again."""
-        world, at = self.world, self.machine()
+        world = self.world
+        at = self.machine()
         if name not in world.cluster.nodes or world.now > until or len(world.cluster.nodes) <= _FEWEST:
             return
         free = not requests.ties(name, world.invariants.latest)

@@ -28,7 +28,8 @@ class MirrorFaults(Part):
         if mirror is None or len(mirror.serving) < 2:
             return False
         first = self.random.choice((0, 1))
-        stale, newer = mirror.halves[first], mirror.halves[1 - first]
+        stale = mirror.halves[first]
+        newer = mirror.halves[1 - first]
         mirror.fail(stale)
         self.later(self.a_while() * 6, lambda: self._site_lost(group, mirror, stale, newer))
         return True

@@ -15,7 +15,8 @@ def with_rules(cluster: Cluster, groups: Mapping[str, Mapping[str, Any]], capaci
         keys = {key: tuple(value) if isinstance(value, list) else value for key, value in written.items()}
         nodes = keys.pop("nodes", tuple(cluster.nodes))
         if nodes == "any":
-            nodes, keys = tuple(cluster.nodes), {"place": "spread", **keys}
+            nodes = tuple(cluster.nodes)
+            keys = {"place": "spread", **keys}
         group = with_group(cluster, name, nodes, True, keys.pop("failback", "manual")).groups[name]
         made[name] = replace(group, rules=Rules(**keys))
     return replace(cluster, groups=resolved(made),

@@ -119,7 +119,8 @@ def chance(seed: int) -> Random:
 
 def world_of(seed: int, timeout_s: float = 2.0, profile: str = "mixed") -> World:
     """The world of a seed: nodes, what breaks their ties, links, groups, clocks, devices."""
-    kind, draw = chosen(profile, seed), chance(seed)
+    kind = chosen(profile, seed)
+    draw = chance(seed)
     count = draw.choice(kind.nodes)
     world = World(seed, timeout_s, links=draw.choice(kind.links), drift=draw.choice(kind.drifts))
     world.mirrors.are_used = chance(seed + 2).random() < kind.mirrored

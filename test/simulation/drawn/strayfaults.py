@@ -10,7 +10,9 @@ class StrayFaults(Part):
 
     def started_by_hand(self) -> bool:
         """Half of the time the group then needs a node, because the operator takes it offline and online."""
-        world, machine, group = self.world, self.machine(), self._group()
+        world = self.world
+        machine = self.machine()
+        group = self._group()
         if machine is None or machine.smf is None or machine.smf.is_active(group) \
                 or any(other is machine for other, _ in world.strays.of(group)):
             return False

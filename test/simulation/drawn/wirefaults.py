@@ -67,7 +67,8 @@ class WireFaults(Part):
             return False
         side = self.random.sample(keys, self.random.randint(1, len(keys) - 1))
         others = tuple(key for key in keys if key not in side)
-        one_way, before = self.random.random() < 0.2, set(self.world.wire.cuts)
+        one_way = self.random.random() < 0.2
+        before = set(self.world.wire.cuts)
         for key in side:
             self.world.cut(key, *others, one_way=one_way)
         return self._mend_after(before)
@@ -77,7 +78,8 @@ class WireFaults(Part):
         keys = sorted(self.world.machines)
         if len(keys) < 4:
             return False
-        ring, before = self.random.sample(keys, len(keys)), set(self.world.wire.cuts)
+        ring = self.random.sample(keys, len(keys))
+        before = set(self.world.wire.cuts)
         for at, key in enumerate(ring):
             near = (ring[at - 1], ring[(at + 1) % len(ring)], key)
             self.world.cut(key, *(other for other in keys if other not in near))
@@ -87,7 +89,8 @@ class WireFaults(Part):
         """A node that only some of the others hear, while it hears all; or the reverse."""
         def some(machine: "Machine") -> None:
             others = sorted(key for key in self.world.machines if key != machine.key)
-            deaf, before = self.random.sample(others, self.random.randint(1, len(others))), set(self.world.wire.cuts)
+            deaf = self.random.sample(others, self.random.randint(1, len(others)))
+            before = set(self.world.wire.cuts)
             if self.random.random() < 0.5:
                 self.world.cut(machine.key, *deaf, one_way=True)
             else:

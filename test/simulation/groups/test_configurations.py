@@ -107,7 +107,8 @@ def test_a_leader_that_lags_starts_nothing_by_the_configuration_before() -> None
 def test_a_pool_that_died_with_its_host_is_imported_by_force_whichever_group_has_it_now(renamed: bool) -> None:
     world = World(1).nodes("n1", "n2", "n3").group("a", nodes=("n1",)).group("b", nodes=("n1",)).settle().run(5)
     world.power_off("n1").run(until=lambda: world.entry("a").force and world.entry("b").force, within_s=10).run(1)
-    groups, others = world.cluster.groups, {"a": "c", "b": "d"} if renamed else {"a": "b", "b": "a"}
+    groups = world.cluster.groups
+    others = {"a": "c", "b": "d"} if renamed else {"a": "b", "b": "a"}
     assert world.answered(world.apply(replace(world.cluster, groups={
         other: replace(groups[name], name=other, nodes=("n2", "n3")) for name, other in others.items()}), "n2")).ok
     world.run(until=lambda: all(world.online(name) == "n2" for name in others.values()), within_s=10)
@@ -165,7 +166,8 @@ def test_what_was_changed_by_hand_starts_when_it_is_applied() -> None:
     world = World(1).nodes("n1", "n2", "n3").group("a", nodes=("n1",)).group("b", on="n2")
     dead_with(world, "a")
     offline(world, "b")
-    a, b = world.cluster.groups["a"], world.cluster.groups["b"]
+    a = world.cluster.groups["a"]
+    b = world.cluster.groups["b"]
     new = replace(world.cluster, source="by hand", groups={
         "a": replace(a, resources=b.resources, nodes=b.nodes), "b": replace(b, resources=a.resources)})
     by_hand(world, new, "n2", "n3")
@@ -220,7 +222,8 @@ def test_leaders_that_cannot_take_the_configuration_do_not_take_turns() -> None:
 def test_a_node_that_hears_of_a_change_and_of_its_start_at_once_waits_for_the_configuration(seed: int) -> None:
     world = World(seed).nodes("n1", "n2", "n3").group("web", nodes=("n1", "n2")).settle().run(5).lead_elsewhere("n1")
     offline(world, "web")
-    web, leader = world.cluster.groups["web"], world.leader() or ""
+    web = world.cluster.groups["web"]
+    leader = world.leader() or ""
     new = replace(web, resources=tuple(replace(one, needs=()) for one in web.resources))
     world.cut("n1")
     began_at = world.now
@@ -263,7 +266,8 @@ def test_a_pool_that_goes_to_another_group_by_hand_waits_for_the_host_that_may_h
     world.run(5).lead_elsewhere("n1").devices["n1"].failing = True
     offline(world, "b")
     world.freeze("n1").run(10)
-    a, b = world.cluster.groups["a"], world.cluster.groups["b"]
+    a = world.cluster.groups["a"]
+    b = world.cluster.groups["b"]
     new = replace(world.cluster, source="by hand", groups={
         "a": replace(a, resources=b.resources), "b": replace(b, resources=a.resources)})
     by_hand(world, new, "n2", "n3")

@@ -23,7 +23,8 @@ def test_a_server_that_keeps_crashing_moves_at_the_third_crash() -> None:
 
 
 def test_each_restart_counts_until_it_is_as_old_as_the_window() -> None:
-    group, ills = three().cluster.groups["web"], Ills(1.0)
+    group = three().cluster.groups["web"]
+    ills = Ills(1.0)
     assert [ills.take_restart(at, group, "ip") for at in (0, 16, 29, 31, 45)] == [True, True, False, True, False]
 
 

@@ -53,7 +53,8 @@ def test_an_operators_word_frees_what_waits(world: World) -> None:
 
 
 def test_nor_is_it_called_wrong_later(world: World) -> None:
-    leader, boot_id = settled(world).leader(), world.machines["n1"].boot_id
+    leader = settled(world).leader()
+    boot_id = world.machines["n1"].boot_id
     world.devices["n1"].failing = True
     world.power_off("n1").run(10).answered(world.confirm("n1"))
     world.run(5)
@@ -101,7 +102,8 @@ def test_a_late_answer_does_not_speak_for_a_later_boot(world: World) -> None:
 
 def test_a_node_that_was_cut_off_with_nothing_active_joins_again_in_the_same_boot(world: World) -> None:
     """The group that was given to it meanwhile waits for a fence, whose device does not answer."""
-    leader, boot_id = settled(world).lead_elsewhere("n3").leader(), world.machines["n3"].boot_id
+    leader = settled(world).lead_elsewhere("n3").leader()
+    boot_id = world.machines["n3"].boot_id
     world.cut("n3").devices["n3"].failing = True
     world.ask("move", "web", "n3", at=leader or "")
     world.run(8)
@@ -161,7 +163,8 @@ def test_a_device_of_another_host_is_found_out_and_frees_nothing(world: World) -
     world.run(until=lambda: "FENCE-WRONG" in world.codes).run(20)
     assert world.online("web") == "n1" and world.resets == 0
     # What was said of the living node does not count when it is silent later.
-    world.devices["n1"].astray, world.devices["n1"].failing = False, True
+    world.devices["n1"].astray = False
+    world.devices["n1"].failing = True
     world.freeze("n1").run(20)
     assert world.owner("web") == "n1"
 

@@ -16,7 +16,8 @@ def leave(world: World, key: str) -> None:
     for group in world.smf(key).active:
         assert world.answered(world.ask("leave", group, at=key)).ok
     assert machine.node is not None
-    node, boot_id = machine.node, machine.boot_id
+    node = machine.node
+    boot_id = machine.boot_id
     world.run(until=lambda: not node.ledger.held(key, boot_id), within_s=20)
     assert not world.smf(key).active
     end = world.now + 10

@@ -190,7 +190,8 @@ def test_a_leader_whose_clock_is_slow_grants_nothing_once_another_can_lead() -> 
     world.run(100)
     for key, machine in world.machines.items():
         rate = 0.95 if key == "n3" else 1.05
-        machine.clock.offset, machine.clock.rate = machine.clock.offset + (1 - rate) * world.now, rate
+        machine.clock.offset = machine.clock.offset + (1 - rate) * world.now
+        machine.clock.rate = rate
     world.run(100)
     one, two, slow = (world.machines[key] for key in ("n1", "n2", "n3"))
     assert world.leader() == "n3" and slow.node
@@ -247,7 +248,8 @@ def test_one_that_hears_again_in_the_last_moment_has_no_lease_while_it_is_being_
     leader = world.leader() or ""
     world.cut(leader, "n3", one_way=True).ask("move", "web", "n3", at=leader)
     world.run(until=lambda: world.entry("web").owner == "n3")
-    one, boot_id = world.machines[leader], world.machines["n3"].boot_id
+    one = world.machines[leader]
+    boot_id = world.machines["n3"].boot_id
     assert one.node is not None
     due = one.node._peers.deaf_at("n3", boot_id) + world.cluster.timing.timeout_s
     world.run(until=lambda: one.clock.read() > due - 0.3)

@@ -116,7 +116,8 @@ def test_a_group_leaves_a_node_that_is_taken_out_only_when_asked() -> None:
 
 
 def test_a_group_does_not_go_home_each_time_to_a_node_that_dies_again_and_again() -> None:
-    world, home = three(failback="automatic").settle().run(10), 0
+    world = three(failback="automatic").settle().run(10)
+    home = 0
     for _ in range(8):
         world.power_off("n1").run(10).boot("n1").run(30)
         home += world.online("web") == "n1"

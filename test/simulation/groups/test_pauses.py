@@ -43,7 +43,8 @@ def test_what_starts_while_only_the_guard_covers_a_short_pause_is_right(seed: in
     world = World(seed, drift=0.0).nodes("n1").nodes("n2", "n3", votes=0).group("web", on="n2", nodes=("n2", "n3"))
     machine = world.group("mail", on="n1").settle().run(5).power_off("n2").run(1.2).cut("n1", "n3").machines["n3"]
     world.suspend("n3").run(0.19).thaw("n3").run(until=lambda: world.entry("web").owner == "n3")
-    node, smf = machine.node, machine.smf
+    node = machine.node
+    smf = machine.smf
     assert node is not None and node.lease_until is not None and smf is not None
     until = node.lease_until
     world.run(until=lambda: machine.clock.read() > until - 0.17).heal().ask("offline", "mail")

@@ -17,14 +17,18 @@ class Device:
     """`acts_s`: until the power is off; `reads_s`: from then until the device says so. Works as the daemon uses it."""
 
     def __init__(self, world: "World", node: str) -> None:
-        self.world, self.node = world, node
+        self.world = world
+        self.node = node
         self.orders = 0
         self.over = -1                                  # the last boot of the host that is known to have ended
         self.unreachable: Set[str] = set()              # machines without a way to it
         self.mend()
 
     def mend(self) -> None:
-        self.acts_s, self.reads_s, self.failing, self.hanging = 0.3, 0.05, False, False
+        self.acts_s = 0.3
+        self.reads_s = 0.05
+        self.failing = False
+        self.hanging = False
         self.astray = False                             # wired to a host that is none of the cluster's, and off
         self.unreachable.clear()
 

@@ -43,7 +43,9 @@ class Health:
     def __init__(self, world: "World") -> None:
         self.world = world
         timeout_s = world.cluster.timing.timeout_s
-        self.long_s, self._every_s, self._latest_s = _LONG * timeout_s, timeout_s / 4, _LATEST * timeout_s
+        self.long_s = _LONG * timeout_s
+        self._every_s = timeout_s / 4
+        self._latest_s = _LATEST * timeout_s
         self._apart: Dict[FrozenSet[str], float] = {}           # two hosts -> when a frame last was lost or late
         self._no_path: Dict[Tuple[str, str], float] = {}        # disk, host -> when it last did not reach it
         self._outsider_at = NEVER                               # when a host outside of the sound part last led
@@ -117,7 +119,8 @@ class Health:
 
     def sound(self, elected: str = "") -> Set[str]:
         """The hosts of the sound part; none when no majority is sound. `elected`: the node that a holder now obeys."""
-        world, since = self.world, self.world.now - self.long_s
+        world = self.world
+        since = self.world.now - self.long_s
         if elected:
             self._elected[elected] = world.now
         hosts = {key for key, machine in world.machines.items() if world.is_up(key) and machine.troubled_at < since
@@ -147,7 +150,8 @@ class Health:
 
     def _rivalled(self, hosts: Set[str], sets: Sequence[voters.Lives]) -> bool:
         """Could others that are cut off from all of these, though in trouble lately, elect one with the same disks?"""
-        world, lately = self.world, self.world.now - self.world.cluster.timing.timeout_s
+        world = self.world
+        lately = self.world.now - self.world.cluster.timing.timeout_s
         others = [machine for key, machine in world.machines.items() if key not in hosts and world.is_up(key)
                   and all(self._apart.get(frozenset((key, one)), NEVER) > lately for one in hosts)]
         lives = {one.name: one.stored.life for one in others if not one.distrusted}
@@ -157,7 +161,8 @@ class Health:
     # ---- what is asked of it
 
     def _excused(self, group: str, sound: Set[str]) -> bool:
-        world, entry = self.world, self.world.entry(group)
+        world = self.world
+        entry = self.world.entry(group)
         if held(world.invariants.latest.upkeep, group) is not None:
             return True
         latest = world.invariants.latest
@@ -186,7 +191,8 @@ class Health:
 
     def _startable(self, group: str, sound: Set[str]) -> List[str]:
         """The sound hosts on which its last start has not failed, as long as that counts: illness is no reason."""
-        world, nodes = self.world, open_nodes(self.world.cluster, self.world.invariants.latest, group)
+        world = self.world
+        nodes = open_nodes(self.world.cluster, self.world.invariants.latest, group)
         failed = {failure.node for failure in world.entry(group).failures}
         return [one.key for one in map(world.machines.__getitem__, sound) if one.name in nodes and not one.barred
                 and group not in one.unfit and drained(world.invariants.latest.upkeep, one.name) is None

@@ -22,7 +22,11 @@ class Host:
     node: Optional[Node]                                # the daemon's, while it runs
 
     def __init__(self, world: "World", key: str, name: str, hostid: str, clock: Clock) -> None:
-        self.world, self.key, self.name, self.hostid, self.clock = world, key, name, hostid, clock
+        self.world = world
+        self.key = key
+        self.name = name
+        self.hostid = hostid
+        self.clock = clock
         self.power = self.frozen = False
         self.barred = False                             # its disks refuse what it writes; its addresses are its own
         self.boot = 0                                   # grows at every power-on and power-off
@@ -117,7 +121,8 @@ class Host:
         """Boot; `active` groups are started by the host itself, against all rules, before the daemon is there."""
         if self.power:
             return
-        self.power, self.left = True, ""
+        self.power = True
+        self.left = ""
         self._next_boot()
         self.clock.offset = self.world.random.uniform(0, 1e5)
         self.smf, self.monitor = Smf(self), Monitor(self)
@@ -135,9 +140,12 @@ class Host:
         groups = self.smf.active if self.smf else []
         self.power = self.frozen = self.barred = False
         self.clock.go_on()
-        self.lease_gone_at, self.woke_at, self._dozed_s = float("inf"), float("-inf"), 0.0
+        self.lease_gone_at = float("inf")
+        self.woke_at = float("-inf")
+        self._dozed_s = 0.0
         self._next_boot()
-        self.deadline, self.smf = None, None
+        self.deadline = None
+        self.smf = None
         self._held.clear()
         self.world.down(self, groups)
 
@@ -187,7 +195,8 @@ class Host:
         lease_until = self.deadline or (self.node.lease_until if self.node is not None else None)
         if lease_until is not None:
             if self.is_of_now(lease_until):             # nothing told failfast of it if nothing runs here
-                self.lease_gone_at, self._dozed_s = float("inf"), 0.0
+                self.lease_gone_at = float("inf")
+                self._dozed_s = 0.0
             self.lease_gone_at = min(self.lease_gone_at, self.clock.true(lease_until))
         self.woke_at = self.clock.read()
         self._suspended += 1
@@ -230,7 +239,8 @@ class Host:
             self.reset("failfast: the deadline passed while the host was frozen")
             return
         self._arm_failfast()
-        held, self._held = self._held, []
+        held = self._held
+        self._held = []
         for call, args in held:
             if self.power:
                 self._due(self.boot, call, args)
@@ -246,7 +256,8 @@ class Host:
     def leased(self, until: float) -> None:
         """It has a lease until then, by its clock. One for a heartbeat from before a pause ended as much earlier."""
         if self.is_of_now(until):
-            self.lease_gone_at, self._dozed_s = float("inf"), 0.0
+            self.lease_gone_at = float("inf")
+            self._dozed_s = 0.0
         elif self.unaware and self.lease_gone_at == float("inf"):
             self.lease_gone_at = self.clock.true(until) - self._slept_s
             self._judge_later()
@@ -278,7 +289,8 @@ class Host:
         """It is gone, and made anew: the incarnation, a file beside it, says that there was one."""
         assert self.node is None
         self.files += 1
-        self.stored, self.distrusted = Stored(life=f"{self.key}.{self.files}{AFTER_LOSS}"), ""
+        self.stored = Stored(life=f"{self.key}.{self.files}{AFTER_LOSS}")
+        self.distrusted = ""
         self.world.note(self.key, "the vote file is lost")
         self.world.invariants.forgot(self)
 

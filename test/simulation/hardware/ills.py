@@ -105,7 +105,8 @@ class Monitor:
         self.machine.later(LOOK_S * self.machine.world.random.random(), self._look, group)
 
     def _look(self, group: str) -> None:
-        machine, smf = self.machine, self.machine.smf
+        machine = self.machine
+        smf = self.machine.smf
         at = None if smf is None else smf.groups.get(group)
         if at is None or not at.rests:
             return                      # it is looked at when it is online again

@@ -5,8 +5,15 @@ from typing import Dict, Iterable, List, Optional, Set
 from sundog.config.model import Resource
 
 #: States of a resource. BROKEN: its start failed. DEAD: it failed while it ran. STUCK: its stop failed.
-OFF, STARTING, ON, STOPPING, BROKEN, DEAD, STUCK = "off", "starting", "on", "stopping", "broken", "dead", "stuck"
-UP, DOWN = "up", "down"
+OFF = "off"
+STARTING = "starting"
+ON = "on"
+STOPPING = "stopping"
+BROKEN = "broken"
+DEAD = "dead"
+STUCK = "stuck"
+UP = "up"
+DOWN = "down"
 
 
 @dataclass
@@ -43,7 +50,9 @@ class Instance:
 
     def ordered(self, order: str, epoch: int, run: int) -> None:
         """The daemon has said something else than before."""
-        self.order, self.epoch, self.reporting = order, epoch, run
+        self.order = order
+        self.epoch = epoch
+        self.reporting = run
         self.orders += 1
         self.again.clear()
         self.paused.clear()

@@ -124,7 +124,8 @@ class Machine(Host):
         self.node, self.stalled, self.troubled_at = None, False, self.world.now
         self._effects.clear()
         self._held_daemon.clear()
-        waiting, self._permits = self._permits, {}
+        waiting = self._permits
+        self._permits = {}
         for _, _, answer in waiting.values():
             self.later(0.01, answer, None)
 
@@ -242,7 +243,8 @@ class Machine(Host):
         if self.node is None:
             return
         now = self.clock.read()
-        wake_at, soonest = self.node.wake_at(now), now + _SHORTEST_TICK_S
+        wake_at = self.node.wake_at(now)
+        soonest = now + _SHORTEST_TICK_S
         self._wake = self.clock.true(wake_at if wake_at > soonest else soonest)
         if self._wake < self._tick_due:
             self._tick_due = self._wake
@@ -314,7 +316,8 @@ class Machine(Host):
         self.world.wire.send(self, effect.to, None)
 
     def _store(self, effect: effects.Store) -> None:
-        before, self.stored = self.stored, effect.stored
+        before = self.stored
+        self.stored = effect.stored
         self._stores -= 1
         self.world.invariants.stored(self, before)
         if self.world.store_s:

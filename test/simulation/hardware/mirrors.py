@@ -30,7 +30,8 @@ _WINDOW = 2
 
 class Half:
     def __init__(self, name: str) -> None:
-        self.name, self.guid = name, crc32(name.encode())
+        self.name = name
+        self.guid = crc32(name.encode())
         self.is_up = True               # its array answers
         self.is_complete = True         # it has every acknowledged write
         self.is_known_stale = False     # the window has closed
@@ -43,7 +44,9 @@ class Mirror:
     """One pool."""
 
     def __init__(self, world: "World", pool: str) -> None:
-        self.world, self.pool, self.thing = world, pool, f"pool {pool}"
+        self.world = world
+        self.pool = pool
+        self.thing = f"pool {pool}"
         self.halves = (Half(f"{pool}.east"), Half(f"{pool}.west"))
         self._tree = Vdev(crc32(pool.encode()), tuple(Vdev(half.guid) for half in self.halves))
         self._imports = 0
@@ -80,7 +83,9 @@ class Mirror:
     def _drop(self, half: Half) -> None:
         half.resilvered_s = 0.0
         if half.is_complete:
-            half.is_complete, half.is_known_stale, half.reported_s = False, False, 0.0
+            half.is_complete = False
+            half.is_known_stale = False
+            half.reported_s = 0.0
 
     def accept_loss(self, group: str, node: str, at: str = "") -> Optional[str]:
         """As daemon/operations/stale.py. Return the request's name, or None if there is no loss to accept."""
@@ -124,7 +129,8 @@ class Mirror:
                                              "acknowledged writes")
         self.world.note(machine.key, f"imports {self.pool} from the stale {half.name}")
         self.world.mirrors.losses += 1
-        half.is_complete, half.is_accepted = True, False
+        half.is_complete = True
+        half.is_accepted = False
 
     def check(self, machine: "Machine", group: str) -> None:
         """As daemon/groups/pools.py."""
@@ -157,7 +163,8 @@ class Mirror:
         machine.later(CHECK_S, self._tick, machine, group, imports)
 
     def _follow_window(self, half: Half, machine: "Machine", has_started: bool) -> None:
-        world, node = self.world, machine.node
+        world = self.world
+        node = machine.node
         can_report = has_started and node is not None and world.is_up(machine.key) and not machine.estranged \
             and machine.troubled_at < world.now - CHECK_S and node.ledger.format >= formats.THIRD \
             and (node.lease_until or 0.0) > machine.clock.read()
@@ -200,11 +207,13 @@ class Mirrors:
             known, kept = ([entry.devices[mirror.thing] for entry in ledger.groups.values()
                             if mirror.thing in entry.devices] for ledger in (newest, first))
             for half in mirror.halves if known != kept else ():
-                half.is_known_stale, half.reported_s = False, 0.0
+                half.is_known_stale = False
+                half.reported_s = 0.0
 
     def chosen(self, ledger: Ledger) -> None:
         """A pool that is in no group is the operator's, and the cluster vouches for nothing of it."""
         for mirror in self._by_pool.values():
             is_held = any(mirror.thing in entry.holds for entry in ledger.groups.values())
             for half in () if is_held else mirror.halves:
-                half.is_known_stale, half.reported_s = False, 0.0
+                half.is_known_stale = False
+                half.reported_s = 0.0

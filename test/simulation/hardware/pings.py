@@ -18,7 +18,8 @@ _GAP_BEATS = 1.6
 
 class Pings:
     def __init__(self, world: "World", honest: bool = True) -> None:
-        self.world, self.honest = world, honest
+        self.world = world
+        self.honest = honest
         self.random: Random = world.random
         self.unreached: Set[str] = set()                # machines cut off from the targets
         self.hidden = False                             # addresses do not answer the other node
@@ -63,7 +64,8 @@ class Pings:
 
     def _is_too_soon(self, machine: "Machine") -> bool:
         """Targets that change sides miss a round of pings at least, as machines see it."""
-        (key, at), last = self._alone, self._reached.get(machine.key, float("-inf"))
+        (key, at) = self._alone
+        last = self._reached.get(machine.key, float("-inf"))
         return key != machine.key and at > last and self.world.now < last + _GAP_BEATS * machine.pace.beat_s
 
 

@@ -113,7 +113,8 @@ class Smf:
             self.machine.daemon_later(0.05 + 0.5 * self.random.random(), self._is_kept, at, order.epoch, at.orders)
             return
         at.ordered(DOWN, order.epoch, self.machine.run)
-        at.gentle, at.enabled = gentle, False
+        at.gentle = gentle
+        at.enabled = False
         self._restarts_no_more(at)
         self._clear(at)
         self._advance(at)
@@ -226,7 +227,9 @@ class Smf:
         """The host has the group up without anybody's permit."""
         at = self.groups[group]
         at.states = dict.fromkeys(at.states, ON)
-        at.active, at.order, at.enabled = set(at.states), UP, True
+        at.active = set(at.states)
+        at.order = UP
+        at.enabled = True
 
     def mend(self, group: str) -> None:
         """A human ends by hand what would not stop. What has died where it is to run is for the cluster to mend."""
@@ -270,7 +273,8 @@ class Smf:
         restarts, at.restarts, given_up, at.given_up = at.restarts, "", at.given_up, ""
         if restarts or given_up or not failed:
             self.machine.monitor.came_online(at.name)
-        revives, at.revives = at.revives, False
+        revives = at.revives
+        at.revives = False
         if restarts == _CHANGE or revives:
             at.reporting = None
             if failed:
@@ -417,7 +421,8 @@ class Smf:
 
     def _stopped(self, at: Instance, resource: Resource) -> None:
         at.busy = False
-        swept, at.sweeping = at.sweeping, ""
+        swept = at.sweeping
+        at.sweeping = ""
         if swept and not self._is_watched(at):
             at.states[resource.name] = OFF              # the sweep has died with the daemon
         elif self.machine.world.method_fails(self.machine, at.name, "stop") \
@@ -464,7 +469,8 @@ class Smf:
 
     def _report(self, at: Instance, event: events.Event) -> None:
         """The end of an order, to the daemon that gave it; a later daemon has adopted the group and asks anew."""
-        run, at.reporting = at.reporting, None
+        run = at.reporting
+        at.reporting = None
         if run is not None:
             if isinstance(event, events.Activated) and event.ok:
                 self.machine.world.online_at(self.machine, at.name)

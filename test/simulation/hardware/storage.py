@@ -21,7 +21,10 @@ class Partition:
 
     def __init__(self, name: str, timeline: Timeline, random: Random,
                  read_back: Callable[["Partition", Block, Tuple[Block, ...]], None], usual_s: float = 0.01) -> None:
-        self.name, self.timeline, self.random, self.read_back = name, timeline, random, read_back
+        self.name = name
+        self.timeline = timeline
+        self.random = random
+        self.read_back = read_back
         self.slots: Dict[str, Block] = {}
         self.labels = 1                                     # how often it was labelled
         self.slowest_s = self.usual_s = usual_s
@@ -48,7 +51,8 @@ class Partition:
         """As the daemon does it: one at a time; of those that wait only the newest is kept."""
         at = (machine.key, machine.run)
         if at in self._busy:
-            late, self._busy[at] = self._busy[at], order
+            late = self._busy[at]
+            self._busy[at] = order
             if late is not None:
                 machine.daemon_later(0.0, machine.happen, DiskAnswered(self.name, late.request, None, "overtaken"))
             return
@@ -62,7 +66,8 @@ class Partition:
     def release(self) -> None:
         """Whatever hangs here goes on."""
         self.hung = False
-        hanging, self._hanging = self._hanging, []
+        hanging = self._hanging
+        self._hanging = []
         for begin in hanging:
             begin()
 
@@ -131,7 +136,9 @@ class Pool:
         return other if other.can_write else None
 
     def imported(self, machine: "Machine") -> None:
-        self.importer, self.importer_boot, self.exported = machine, machine.boot, False
+        self.importer = machine
+        self.importer_boot = machine.boot
+        self.exported = False
 
     def export(self) -> None:
         self.exported = True

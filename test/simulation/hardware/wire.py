@@ -38,7 +38,8 @@ class Quality:
 
 class Wire:
     def __init__(self, timeline: Timeline, random: Random, links: Tuple[str, ...]) -> None:
-        self.timeline, self._random = timeline, random.random
+        self.timeline = timeline
+        self._random = random.random
         self.qualities = {link: Quality() for link in links}
         self.cuts: Set[Tuple[str, str, str]] = set()       # link, from, to: machine keys
         self.ways: Dict[Tuple[str, str, str], Quality] = {}    # one direction that is not as its link

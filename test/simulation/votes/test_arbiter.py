@@ -52,7 +52,8 @@ def test_a_host_that_booted_without_a_network_has_time_to_find_the_other(world: 
     world.cut("n1").run(until=lambda: world.online("web") == world.online("db") == "n2", within_s=10)
     machine = world.run(until=lambda: world.is_up("n1"), within_s=30).run(5).machines["n1"]
     world.pings.unreached.clear()
-    world.pings.honest, began_at = False, machine.clock.read() - 0.8
+    world.pings.honest = False
+    began_at = machine.clock.read() - 0.8
     for beats in range(5):
         machine.happen(Arbitrated(began_at + beats * 0.2, {}))
     world.run(1).heal().run(10)
@@ -277,7 +278,8 @@ def test_two_that_have_both_given_way_do_not_both_forget() -> None:
     world = World(seed=3).nodes("n1", "n2").arbiter(False, "yield").group("web", on="n2").settle().run(5)
     assert world.pings is not None
     world.cut("n1").run(15)
-    one, other = world.machines["n1"], world.machines["n2"]
+    one = world.machines["n1"]
+    other = world.machines["n2"]
     assert one.node is not None and other.node is not None
     assert one.node.voting.alone.vote == other.node.voting.alone.vote == LED_ALONE
     late = Heard("link0", "n1", one.boot_id, one.node.boot.incarnation, Heartbeat(10 ** 6, 0.0, 1, "", vote=LED_ALONE))

@@ -8,7 +8,8 @@ from simulation.ballots import Ballots, Forked
 from sundog.core.ledger.frames import Block
 from sundog.core.ledger.ledger import Ledger
 
-ONE, OTHER = Ledger(version=1, config_version=1), Ledger(version=1, config_version=2)
+ONE = Ledger(version=1, config_version=1)
+OTHER = Ledger(version=1, config_version=2)
 
 
 def block(writer: str, number: int, ledger: Ledger) -> Block:

@@ -72,7 +72,8 @@ def test_it_names_no_voters_of_a_new_cluster_that_could_never_choose() -> None:
     for machine in world.machines.values():
         machine.power_on()
     leader = world.run(until=lambda: world.leader() is not None).leader() or ""
-    node, other = world.machines[leader].node, next(one for one in world.machines.values() if one.name != leader)
+    node = world.machines[leader].node
+    other = next(one for one in world.machines.values() if one.name != leader)
     assert node is not None and node.ledger.version == 0
     refusal = Blocks(node.voting.writer._request, False, (Block("n3", (2, "n3/n3.1")),))
     arrives(world, Frame(other.name, other.boot_id, other.incarnation, refusal), leader)

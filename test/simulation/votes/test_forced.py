@@ -60,7 +60,8 @@ def activations(world: World) -> object:
 
 def all_return(world: World) -> None:
     """Every vote comes back. No host is reset for that, and no group is touched."""
-    resets, groups = world.resets, activations(world)
+    resets = world.resets
+    groups = activations(world)
     world.heal()
     for key in world.machines:
         world.boot(key)
@@ -91,7 +92,8 @@ def test_the_survivors_go_on_without_any_kind_of_vote_and_each_comes_back_by_its
 
 def test_a_majority_with_higher_ballots_and_versions_returns_and_joins() -> None:
     world = lose_all_but(makes_history(three(), "n3")).boot("n3")
-    theirs, ours = world.machines["n1"].stored, world.machines["n3"].stored
+    theirs = world.machines["n1"].stored
+    ours = world.machines["n3"].stored
     force(world, "n3")
     assert theirs.ledger.version > world.invariants.latest.version and max(
         block.mbal for block in theirs.blocks.values()) > max(block.mbal for block in ours.blocks.values())

@@ -17,7 +17,8 @@ def test_what_a_dead_leader_said_comes_late_and_leads_nobody_astray() -> None:
         for link in world.wire.qualities:
             world.wire.ways[link, leader, "n5"] = Quality(shortest_s=late_s, spread_s=0.0)
         world.run(5)
-    node, followed = world.machines["n5"].node, []
+    node = world.machines["n5"].node
+    followed = []
     world.power_off(leader or "")
     for _ in range(400):
         followed.append(world.run(0.01) and node and node.leader)

@@ -4,7 +4,8 @@ import pytest
 from simulation.world import World
 from sundog.core.vote import paxos
 
-LONG_S, SHORT_S = 6.0, 2.0
+LONG_S = 6.0
+SHORT_S = 2.0
 
 
 class Site(World):

@@ -179,7 +179,8 @@ def test_a_host_put_back_as_a_whole_is_found_out_by_its_incarnation_and_told(wor
 def test_a_clone_under_another_name_has_no_vote_before_it_is_refused(world: World) -> None:
     world.settle().run(5).power_off("n3").run(10)
     clone = world.machines["n3"]
-    clone.hostid, clone.stored = "hostid-n2", world.machines["n2"].stored
+    clone.hostid = "hostid-n2"
+    clone.stored = world.machines["n2"].stored
     world.invariants.forgot(clone)
     world.boot("n3").run(5)
     assert clone.left and not voters.votes((world.voters(),), "n3", clone.stored.life)

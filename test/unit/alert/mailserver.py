@@ -12,8 +12,12 @@ class MailServer:
 
     def __init__(self, login: str = "", context: Any = None, refuses: Tuple[str, ...] = (),
                  taken: str = "250 taken", bye: str = "221 bye", no: str = "550 nobody of that name") -> None:
-        self.login, self.context, self.refuses = login, context, refuses
-        self.taken, self.bye, self.no = taken, bye, no
+        self.login = login
+        self.context = context
+        self.refuses = refuses
+        self.taken = taken
+        self.bye = bye
+        self.no = no
         self.mails: List[EmailMessage] = []
         self.to: List[List[str]] = []
         self.greetings: List[str] = []
@@ -42,7 +46,8 @@ class MailServer:
             elif verb == "STARTTLS":
                 answer("220 go on")
                 line = self.context.wrap_socket(line, server_side=True)
-                said, encrypted = line.makefile("rwb"), True
+                said = line.makefile("rwb")
+                encrypted = True
             elif verb == "AUTH":
                 sure = base64.b64decode(words[2]).decode().strip("\0").replace("\0", ":") == self.login
                 answer("235 welcome" if sure else "535 who\x1b are you?")

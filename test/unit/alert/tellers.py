@@ -33,7 +33,9 @@ class Node:
     """`is_hung`: its alertd does not look. `is_older`: its coordinator shows only receipts."""
 
     def __init__(self, site, name):
-        self.site, self.name, self.folder = site, name, site.folder / name
+        self.site = site
+        self.name = name
+        self.folder = site.folder / name
         self.folder.mkdir()
         self.is_hung = self.is_older = self.is_cut_off = False
         self.booted_at = -1000.0
@@ -81,10 +83,17 @@ class Site:
     """n2 leads. With `monkeypatch`, what is sent goes to `sent`, unless `refuse(node, alert type, message)` raises."""
 
     def __init__(self, folder, monkeypatch=None, names=("n2",), alerts=OPS):
-        self.folder, self.now, self.clock_error = folder, 0.0, 0.0
+        self.folder = folder
+        self.now = 0.0
+        self.clock_error = 0.0
         self.cluster = examine(TWO + GROUPS + alerts, name="c.yaml", types=parameters(), fetch=lambda _: "").cluster
-        self.leader, self.up, self.problems = "n2", {"n2", "n3", *names}, {}
-        self.sent, self.attempts, self.looking, self.waits_for_sends = [], [], "", True
+        self.leader = "n2"
+        self.up = {"n2", "n3", *names}
+        self.problems = {}
+        self.sent = []
+        self.attempts = []
+        self.looking = ""
+        self.waits_for_sends = True
         self.refuse = lambda node, kind, message: None
         self.nodes = {}
         self.nodes = {name: Node(self, name) for name in names}

@@ -70,7 +70,8 @@ def test_what_was_asked_for_or_is_long_past_is_not_sent(tmp_path, monkeypatch):
 
 
 def test_a_mail_server_that_is_away_gets_the_latest_of_each_incident_in_order(tmp_path):
-    mails, port = MailServer(), free_port()
+    mails = MailServer()
+    port = free_port()
     site = Site(tmp_path, alerts=f"alerts: {{ops: {{type: mail, to: [a@b.c], server: 127.0.0.1, port: {port}}}}}")
     site.happens(*FALLS)
     site.until(100, step=20)
@@ -207,7 +208,8 @@ def test_a_message_that_is_not_taken_holds_up_no_other_and_shows_as_failing(site
 
 
 def test_a_receiver_that_hangs_holds_up_no_other_alert(tmp_path, monkeypatch):
-    released, logged = threading.Event(), threading.Event()
+    released = threading.Event()
+    logged = threading.Event()
     site = Site(tmp_path, monkeypatch, alerts="alerts: {slow: {type: command, run: /bin/true}, ops: {type: syslog}}")
     site.refuse = lambda node, kind, message: released.wait(60) if kind == "command" else logged.set()
     site.waits_for_sends = False

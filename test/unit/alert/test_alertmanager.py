@@ -23,7 +23,8 @@ receivers: [{{name: hook, webhook_configs: [{{url: "http://127.0.0.1:{}/", send_
 
 class Alertmanager:
     def __init__(self):
-        self.port, self.hook = free_port(), Hook()
+        self.port = free_port()
+        self.hook = Hook()
         self.url = f"http://127.0.0.1:{self.port}"
 
     def get(self, path):
@@ -56,7 +57,8 @@ def until(condition):
 
 @pytest.fixture
 def alertmanager(tmp_path_factory):
-    folder, one = tmp_path_factory.mktemp("alertmanager"), Alertmanager()
+    folder = tmp_path_factory.mktemp("alertmanager")
+    one = Alertmanager()
     with server(one.hook) as port:
         (folder / "config").write_text(CONFIG.format(port))
         with subprocess.Popen(["/usr/bin/prometheus-alertmanager", f"--config.file={folder}/config",

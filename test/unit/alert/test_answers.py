@@ -121,7 +121,8 @@ def test_escape_sequences_of_a_tower_and_a_mail_server_are_not_quoted():
 
 
 def test_no_escape_sequence_reaches_syslog_or_a_command(tmp_path, monkeypatch):
-    message, lines = DOWN._replace(headline="db \x1b[2Jis\0down"), []
+    message = DOWN._replace(headline="db \x1b[2Jis\0down")
+    lines = []
     monkeypatch.setattr(syslog, "syslog", lambda _, line: lines.append(line))
     tell("syslog", message)
     tell("command", message, run=f'/bin/echo "$SUNDOG_SUBJECT" > {tmp_path}/subject; cat > {tmp_path}/input')

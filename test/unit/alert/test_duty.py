@@ -84,7 +84,9 @@ def test_a_receiver_that_was_away_for_all_gets_one_message_although_the_leader_i
     site.happens(fails(2), serves(3))
     site.until(3700, step=50)
     assert all(node.channel()["failing"] for node in site.nodes.values())
-    site.leader, site.up, site.refuse = "n3", {"n1", "n3"}, lambda *_: None
+    site.leader = "n3"
+    site.up = {"n1", "n3"}
+    site.refuse = lambda *_: None
     site.until(3800)
     site.up.add("n2")
     site["n2"].reboot()
@@ -96,7 +98,9 @@ def test_a_node_that_comes_back_does_not_send_a_state_that_is_over(site):
     site.refuse = away
     site.happens(fails(2))
     site.until(80)
-    site.leader, site.up, site.refuse = "n3", {"n1", "n3"}, lambda *_: None
+    site.leader = "n3"
+    site.up = {"n1", "n3"}
+    site.refuse = lambda *_: None
     site.happens(serves(80))
     site.until(200)
     site.up.add("n2")
@@ -108,7 +112,8 @@ def test_a_node_that_comes_back_does_not_send_a_state_that_is_over(site):
 
 def test_a_slow_receiver_gets_no_second_message_from_another_node(site):
     released = threading.Event()
-    site.refuse, site.waits_for_sends = lambda *_: released.wait(60), False
+    site.refuse = lambda *_: released.wait(60)
+    site.waits_for_sends = False
     site.happens(fails(2), serves(3))
     try:
         site.until(100)
@@ -124,7 +129,8 @@ def test_of_two_nodes_that_claim_at_the_same_moment_one_sends(site, monkeypatch)
     site.happens(fails(2), serves(3))
     site.refuse = away
     site.until(30)
-    site.refuse, site.now = lambda *_: None, 300
+    site.refuse = lambda *_: None
+    site.now = 300
 
     def ask_after_n3(op, **request):
         """n3 looks between n1's claim and its question to the others."""
@@ -221,7 +227,8 @@ def test_one_node_pings_and_the_pings_stop_when_no_alertd_works(pinged):
     assert pings(pinged, 180) == ["n2"] * 3
     message = pinged.sent[0][1]
     assert (message.key, message.resolved, message.subject[:12]) == ("ping", False, "INFO: [shop]")
-    pinged.clock_error, pinged["n2"].is_hung = -3 * 3600, True
+    pinged.clock_error = -3 * 3600
+    pinged["n2"].is_hung = True
     assert pings(pinged, 420)[-3:] == ["n3"] * 3
     pinged["n3"].is_cut_off = True
     assert pings(pinged, 600) == []

@@ -121,7 +121,8 @@ def test_an_ill_group_that_stays_is_open_until_it_is_well() -> None:
 def test_a_restart_where_it_ran_is_an_incident_of_that_host_alone_until_it_does_not_help() -> None:
     own = {"was": "n1", "own": 1}
     ill = {**db(0, "RESOURCE-ILL", "n1", "refused"), **own}
-    restarts, well = {**db(1, "RESTARTING", "n1", "refused"), **own}, {**db(6, "RESOURCE-WELL", "n1", ""), **own}
+    restarts = {**db(1, "RESTARTING", "n1", "refused"), **own}
+    well = {**db(6, "RESOURCE-WELL", "n1", ""), **own}
     one, = incidents([ill, restarts, well], BEGAN + 20)
     assert (one.own, one.id, one.cause, words.headline(one)) == (True, "100-n1", "refused", "db serves again on n1")
     assert one.ended and one.groups[0].away_s == 6
@@ -182,7 +183,8 @@ def test_what_has_changed_while_a_host_was_away_is_marked_so(tmp_path: Path) -> 
 
 
 def test_what_only_the_owner_knows_is_copied_from_its_journal(tmp_path: Path) -> None:
-    journal, told = Journal(str(tmp_path / "journal"), print), Chronicle("n2", str(tmp_path), print, lambda *_: None)
+    journal = Journal(str(tmp_path / "journal"), print)
+    told = Chronicle("n2", str(tmp_path), print, lambda *_: None)
     journal.follow(told.hear)
     follow(told, ledger(6), ledger(7))
     journal.add("FENCED", "notice", "n1 is off", "", "n1")

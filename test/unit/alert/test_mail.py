@@ -54,7 +54,8 @@ def test_no_escape_sequence_reaches_a_mail():
 
 
 def test_a_server_has_longer_to_confirm_a_mail_than_for_other_replies(monkeypatch):
-    mails, connect = MailServer(), mail._connect
+    mails = MailServer()
+    connect = mail._connect
 
     def connect_and_hurry(*arguments):
         client = connect(*arguments)
@@ -72,7 +73,8 @@ def test_a_server_has_longer_to_confirm_a_mail_than_for_other_replies(monkeypatc
 
 
 def test_a_mail_that_is_never_confirmed_holds_up_no_other(monkeypatch):
-    mails, over = MailServer(), threading.Event()
+    mails = MailServer()
+    over = threading.Event()
     mails.before_confirmation = over.wait
     monkeypatch.setattr(mail, "CONFIRMATION_S", 0.2)
     try:

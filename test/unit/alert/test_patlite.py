@@ -18,7 +18,8 @@ LIGHT = "alerts: {{light: {{type: patlite, server: 127.0.0.1, port: {}}}}}\n"
 
 class Tower:
     def __init__(self, answer=b"\x06"):
-        self.answer, self.heard = answer, []
+        self.answer = answer
+        self.heard = []
 
     def __call__(self, line):
         self.heard.append(line.recv(12, socket.MSG_WAITALL).hex(" "))
@@ -73,7 +74,8 @@ def test_a_shared_tower_keeps_its_other_lamps_and_a_refusal_is_told():
 
 
 def test_by_http_the_page_says_whether_it_was_done():
-    heard, pages = [], [b"Error.", b"Success."]
+    heard = []
+    pages = [b"Error.", b"Success."]
 
     def tower(line):
         heard.append(line.recv(4096))

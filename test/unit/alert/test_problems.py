@@ -38,7 +38,8 @@ def test_a_problem_has_every_field_of_an_incident(site):
 def test_a_problem_that_ended_while_its_sender_was_lost_is_closed_and_can_open_again(site):
     problem = site.begin("vote-lost", "witness")
     site.until(30)
-    site.leader, site.up = "n3", {"n3"}
+    site.leader = "n3"
+    site.up = {"n3"}
     del site.problems[problem]
     site.until(100)
     site.up.add("n2")
@@ -110,7 +111,9 @@ def test_missing_evidence_is_not_sent_as_the_end(site, blindness):
         site.begin("group-down", "db", group="db")
     site.until(125)
     assert not any(message.resolved for _, message in site.sent)
-    site.leader, site.up, site.problems = "n2", {"n2", "n3"}, {}
+    site.leader = "n2"
+    site.up = {"n2", "n3"}
+    site.problems = {}
     site.until(200)
     assert site.told() == [("n2", "unknown"), ("n2", "well")]
 
@@ -151,7 +154,8 @@ def test_a_node_that_comes_back_does_not_open_a_problem_that_another_has_closed(
     site.refuse = away
     problem = site.begin("vote-lost", "witness")
     site.until(40)
-    site["n3"].is_hung, site.refuse = True, lambda *_: None
+    site["n3"].is_hung = True
+    site.refuse = lambda *_: None
     site.until(120)
     del site.problems[problem]
     site.until(200)

@@ -19,7 +19,9 @@ class Monitord:
     """Runs `script` in place of alertd."""
 
     def __init__(self, folder, script):
-        self.config, self.pids, self.script = folder / "cluster.yaml", [], script
+        self.config = folder / "cluster.yaml"
+        self.pids = []
+        self.script = script
         self.config.write_text(TWO + OPS)
         self.alerts = Alerts(str(self.config), (), self.start)
 
@@ -72,7 +74,8 @@ def test_one_that_gives_no_sign_is_killed(tmp_path):
 
 
 def test_it_runs_until_no_alert_is_configured(tmp_path, monkeypatch):
-    file, looks = tmp_path / "cluster.yaml", []
+    file = tmp_path / "cluster.yaml"
+    looks = []
     file.write_text(TWO + OPS)
     assert list(InForce(str(file))().alerts) == ["ops"]
     monkeypatch.setattr(main, "IDLE_S", 0)
@@ -90,7 +93,8 @@ def test_it_ends_with_an_error_if_another_runs(tmp_path, monkeypatch):
 
 
 def test_the_coordinator_counts_a_missing_or_old_report_as_silence():
-    now, alerts = [0.0], []
+    now = [0.0]
+    alerts = []
     latest = LatestReport(lambda: alerts, lambda: now[0])
 
     def state_after(seconds):

@@ -16,7 +16,8 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(scope="module")
 def proxy(tmp_path_factory):
-    folder, port = tmp_path_factory.mktemp("tinyproxy"), free_port()
+    folder = tmp_path_factory.mktemp("tinyproxy")
+    port = free_port()
     (folder / "config").write_text(f"Listen 127.0.0.1\nPort {port}\nBasicAuth ann s3cret\nLogLevel Connect\n"
                                    f'MaxClients 10\nTimeout 120\nLogFile "{folder}/log"\n')
     with subprocess.Popen(["/usr/bin/tinyproxy", "-d", "-c", folder / "config"]) as process:
@@ -38,7 +39,8 @@ def is_listening(port):
 @pytest.mark.parametrize(("scheme", "logged"), [("http", "POST http://127.0.0.1:{}/hooks/x9?a=b "),
                                                 ("https", "CONNECT 127.0.0.1:{} ")])
 def test_a_webhook_arrives_through_a_proxy_without_the_proxys_password(proxy, tmp_path, scheme, logged):
-    (keys, log), hook = proxy, Hook()
+    (keys, log) = proxy
+    hook = Hook()
     with server(hook, certificate().context if scheme == "https" else None) as port:
         keys = {**keys, "url": f"{scheme}://127.0.0.1:{port}/hooks/x9?a=b", "certificate": "any"}
         tell("webhook", proxy_password_file=secret(tmp_path), **keys)

@@ -35,7 +35,9 @@ authUser log plain auth
 class Receiver:
     def __init__(self, folder):
         self.port = str(free_port())
-        self.log, self.password, self.sent = folder / "log", secret(folder, PASSWORD), 0
+        self.log = folder / "log"
+        self.password = secret(folder, PASSWORD)
+        self.sent = 0
         self.log.touch()
 
     def line(self, text):
@@ -93,7 +95,8 @@ def test_version_3_is_authenticated_and_encrypted(receiver):
 
 def test_traps_of_a_nodes_own_engine_arrive_whatever_the_clocks_show(receiver, tmp_path, monkeypatch):
     files = {"password_file": receiver.password, "privacy_file": receiver.password}
-    real_time, real_host = time.time, os.uname()
+    real_time = time.time
+    real_host = os.uname()
     for node, ahead_s in (("n1", 3600), ("n2" * 20, -200), ("n1", 0), ("n1", 0), ("n1", -10800)):
         monkeypatch.setattr(snmp, "BOOTS_FILE", str(tmp_path / node))
         monkeypatch.setattr(os, "uname", lambda node=node: os.uname_result((real_host[0], node, *real_host[2:])))

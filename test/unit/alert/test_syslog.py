@@ -20,7 +20,8 @@ class Syslogd:
 
     def __init__(self) -> None:
         self.lines: "queue.Queue[Tuple[int, str]]" = queue.Queue()
-        self.asked, self.works = threading.Event(), threading.Event()
+        self.asked = threading.Event()
+        self.works = threading.Event()
         self.works.set()
 
     def __call__(self, priority: int, text: str) -> None:

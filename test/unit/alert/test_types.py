@@ -126,7 +126,8 @@ def test_the_servers_own_certificate_is_trusted_without_its_issuers(tmp_path: Pa
                                            "-addext basicConstraints=CA:FALSE")):
         subprocess.run(f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} -keyout {name}.key "
                        f"-out {name}.pem {more}".split(), cwd=tmp_path, check=True, capture_output=True)
-    context, hook = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), Hook()
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    hook = Hook()
     context.load_cert_chain(tmp_path / "own.pem", tmp_path / "own.key")
     with server(hook, context) as port:
         tell("webhook", url=f"https://127.0.0.1:{port}/", certificate=str(tmp_path / "own.pem"))
@@ -224,7 +225,8 @@ def test_a_relay_with_broken_tls_gets_the_mail_unless_tls_was_asked_for() -> Non
 
 
 def test_mail_to_port_465_begins_with_tls(monkeypatch: pytest.MonkeyPatch) -> None:
-    mails, connect = MailServer(), socket.create_connection
+    mails = MailServer()
+    connect = socket.create_connection
     with server(mails, certificate().context) as port:
         monkeypatch.setattr(socket, "create_connection", lambda _, *more: connect(("127.0.0.1", port), *more))
         tell("mail", to="a@example.com", server="127.0.0.1", port="465", certificate="any")

@@ -52,7 +52,8 @@ def test_an_old_ledger_is_cleared_unless_it_is_written_to(cleanup, tmp_path, kin
     node.exchange(block(1, ledger=False))
     assert survey(cleanup, holder).stale == []
     node.exchange(block(2))
-    old_life, stale = node.life, survey(cleanup, holder).stale
+    old_life = node.life
+    stale = survey(cleanup, holder).stale
     assert [one.ledger.version for one in stale] == [7]
     before = votes.snapshot(stale)
     votes.require_unchanged(stale, before)

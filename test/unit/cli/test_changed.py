@@ -58,7 +58,8 @@ def records_a_change(function, seen):
     if function in seen or not function.__module__.startswith("sundog.cli"):
         return False
     seen.add(function)
-    source, scope = inspect.getsource(function), function.__globals__
+    source = inspect.getsource(function)
+    scope = function.__globals__
     called = [getattr(scope.get(module), name, None) if module else scope.get(name)
               for module, name in re.findall(r"(?:(\w+)\.)?(\w+)\(", source)]
     return "session.record_change(" in source or any(

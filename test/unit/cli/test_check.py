@@ -277,7 +277,8 @@ def test_apply_tells_the_problems_as_check_does(file: Path, capsys: pytest.Captu
 
 
 def test_apply_without_a_coordinator_installs_the_files_here(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    etc, key = file.parent / "etc", file.parent / "key"
+    etc = file.parent / "etc"
+    key = file.parent / "key"
     key.write_text("AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n")
     key.chmod(0o600)
     file.write_text(f"key_file: {key}\n{GOOD}")

@@ -15,7 +15,8 @@ class Host:
     """A node whose coordinator stretches timeouts when it is asked to."""
 
     def __init__(self, server, monkeypatch):
-        self.server, self.status = server, server.status
+        self.server = server
+        self.status = server.status
         self.leases_at_restart = []
         self.status["nodes"]["n2"]["run"] = 1
         self.stretch(1)

@@ -105,6 +105,7 @@ def test_a_second_path_to_a_partition_that_votes_is_refused(coordinator: Coordin
 def test_a_change_tells_the_warnings_that_it_brings_with_it(tmp_path: Path) -> None:
     two = CLUSTER.format(folder=tmp_path)
     three = two.replace("links:", "  n3: {addresses: [10.0.0.3]}\nlinks:")
-    before, after = configuration.read(three, ""), configuration.read(two, "")
+    before = configuration.read(three, "")
+    after = configuration.read(two, "")
     assert [one.partition(":")[2][:8] for one in configuration.brought(before, after)] == [" 2 votes"]
     assert configuration.brought(after, before) == configuration.brought(after, after) == []

@@ -69,7 +69,9 @@ def test_the_administrator_of_a_group_sees_and_restarts_only_its_resources():
 @pytest.mark.slow
 def test_a_restart_takes_the_dependents_along_and_counts_as_no_failure(shop):
     async def scene(cluster, operator):
-        smf, stopped, epoch = cluster["n1"].smf, [], cluster.entry("n1").epoch
+        smf = cluster["n1"].smf
+        stopped = []
+        epoch = cluster.entry("n1").epoch
         disable = smf.disable
         smf.disable = lambda fmris, lasting: (stopped.extend(fmris), disable(fmris, lasting))
         for _ in range(4):

@@ -136,5 +136,6 @@ def test_the_journal_has_how_long_each_resource_took():
 def test_a_host_that_was_away_adds_the_moves_that_it_missed_and_doubles_none():
     def move(begin, target, after_s=0):
         return {"begin": begin, "to": target, "phases": [{"kind": "started", "at_s": after_s}]}
-    own, missed = [move(0, "n1"), move(900, "n2")], move(100, "n2")
+    own = [move(0, "n1"), move(900, "n2")]
+    missed = move(100, "n2")
     assert with_missed(own, [move(1, "n1"), missed, move(870, "n2", 31)]) == [own[0], missed, own[1]]

@@ -11,7 +11,8 @@ OPTIONAL_LIBRARIES = ("pg8000", "scramp", "smb", "smbprotocol", "spnego")
 
 
 def find_missing(recorded):
-    import_errors, missing_names = {}, []
+    import_errors = {}
+    missing_names = []
     for path, names in recorded.items():
         try:
             module = importlib.import_module(path)

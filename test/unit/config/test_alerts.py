@@ -81,7 +81,8 @@ def test_an_error_in_a_url_does_not_quote_its_secret(keys: str) -> None:
     ("type: syslog", "ping: 1m"), ("type: syslog", "when: [down, degraded]"), ("type: syslog", "when: [unknown]"),
     ("type: snmp, server: nms, kind: trap, user: ann, password_file: /etc/x", "engine: cluster")])
 def test_a_new_key_waits_until_every_node_can_read_it(keys: str, new: str) -> None:
-    earlier, current = SimpleNamespace(format=formats.SECOND), SimpleNamespace(format=formats.THIRD)
+    earlier = SimpleNamespace(format=formats.SECOND)
+    current = SimpleNamespace(format=formats.THIRD)
     must_be_readable_by_all(read(f"alerts: {{ops: {{{keys}}}}}\n").cluster, earlier)
     changed = read(f"alerts: {{ops: {{{keys}, {new}}}}}\n").cluster
     must_be_readable_by_all(changed, current)
@@ -90,7 +91,9 @@ def test_a_new_key_waits_until_every_node_can_read_it(keys: str, new: str) -> No
 
 
 def test_an_alert_is_tried_before_it_is_applied(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    file, mails, port = tmp_path / "new.yaml", MailServer(), free_port()
+    file = tmp_path / "new.yaml"
+    mails = MailServer()
+    port = free_port()
     file.write_text(TWO + f"alerts: {{ops: {{type: mail, to: [a@example.com], server: 127.0.0.1, port: {port}}}, "
                     "run: {type: command, run: /bin/true}}\n")
     with server(mails, port=port):

@@ -8,7 +8,8 @@ from sundog.config.problems import RISK, WARNING
 from sundog.resource import parameters
 from unit.two_nodes import TWO
 
-POOL, NIC = "type: zpool, pool: zp1", "type: vnic, vnic: app0, over: net0"
+POOL = "type: zpool, pool: zp1"
+NIC = "type: vnic, vnic: app0, over: net0"
 DISK = "type: filesystem, device: /dev/dsk/c0t1d0s0, mountpoint: /u"
 ZONE = "type: zone, zone: web1, config: web1.cfg"
 NET = "add net; set physical=app0; set allowed-address={}; end\n"

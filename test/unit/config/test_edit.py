@@ -47,7 +47,8 @@ def read(text: str) -> Cluster:
 def test_a_holder_is_added_and_every_word_that_was_there_is_there_still(quorum: str, tail: str) -> None:
     text = HEAD + QUORUMS[quorum] + tail
     new = with_holder(text, "disk2", SPEC)
-    before, after = read(text), read(new)
+    before = read(text)
+    after = read(new)
     assert dict(after.holders).pop("disk2").device == "/dev/rdsk/c2"
     assert {name: one for name, one in after.holders.items() if name != "disk2"} == before.holders
     assert set(re.findall(r"[\w./'-]+", text)) <= set(re.findall(r"[\w./'-]+", new))

@@ -213,7 +213,8 @@ def test_a_host_whose_controller_another_nodes_fence_names_says_so(monkeypatch: 
 
 
 def test_devices_change_while_the_cluster_runs() -> None:
-    old, new = read(TEXT).cluster, read(TEXT.replace("cipher: 3", "cipher: 17")).cluster
+    old = read(TEXT).cluster
+    new = read(TEXT.replace("cipher: 3", "cipher: 17")).cluster
     assert old is not None and new is not None
     change = diff(old, new)
     assert change.live == ("fence",) and not change.fixed

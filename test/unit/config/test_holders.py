@@ -182,7 +182,8 @@ def check(file: Path, *more: str) -> Tuple[int, str]:
 
 
 def test_the_witness_checks_its_file_and_keys(tmp_path: Path) -> None:
-    key, file = tmp_path / "shop.key", tmp_path / "witness.yaml"
+    key = tmp_path / "shop.key"
+    file = tmp_path / "witness.yaml"
     file.write_text(f"listen: 127.0.0.1:3122\ndirectory: {tmp_path}/store\nclusters: {{shop: {{key_file: {key}}}}}\n")
     status, said = check(file)
     assert status == 96 and f"key file {key}" in said
@@ -193,7 +194,8 @@ def test_the_witness_checks_its_file_and_keys(tmp_path: Path) -> None:
 
 
 def test_what_is_wrong_with_the_file_of_a_witness_is_data_with_places(tmp_path: Path) -> None:
-    file, key = tmp_path / "witness.yaml", tmp_path / "shop.key"
+    file = tmp_path / "witness.yaml"
+    key = tmp_path / "shop.key"
 
     def problems(text: str) -> List[Dict[str, Any]]:
         file.write_text(text)
@@ -219,7 +221,8 @@ def test_what_is_wrong_with_the_file_of_a_witness_is_data_with_places(tmp_path: 
 @pytest.fixture
 def witness_file(tmp_path: Path) -> Path:
     """A witness's file without its address."""
-    key, file = tmp_path / "shop.key", tmp_path / "witness.yaml"
+    key = tmp_path / "shop.key"
+    file = tmp_path / "witness.yaml"
     key.touch(0o600)
     key.write_bytes(base64.b64encode(bytes(32)))
     file.write_text(f"directory: {tmp_path}/store\nclusters: {{shop: {{key_file: {key}}}}}\n")

@@ -63,7 +63,8 @@ def test_no_file_grows_past_what_an_earlier_version_starts_with():
 
 
 def test_removing_a_node_reads_the_text_as_often_for_many_groups_as_for_one(monkeypatch):
-    compose, counts = edit.compose, []
+    compose = edit.compose
+    counts = []
     for groups in (1, 30):
         read = []
         monkeypatch.setattr(edit, "compose", lambda *words, read=read: read.append(1) or compose(*words))

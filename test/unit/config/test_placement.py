@@ -17,7 +17,8 @@ def read(old="", new=""):
 
 def test_rules_are_completed_by_those_of_other_groups():
     cluster, problems = read("after: [db]", "after: [db]\n    priority: 20")
-    db, web = cluster.groups["db"], cluster.groups["web"]
+    db = cluster.groups["db"]
+    web = cluster.groups["web"]
     assert not problems and (web.nodes, web.rules.place, db.rules.place) == (("n1", "n2", "n3"), "spread", "order")
     assert (db.rules.apart, db.rules.before, db.rules.priority) == (("web",), ("web",), 20)
 

@@ -39,7 +39,8 @@ def accepts(argv, **_):
 @pytest.mark.parametrize(("character", "counts"), [("x", 1), ("é", 2), ('"', 2), ("\\", 2), ("$", 3), ("%", 3)])
 def test_check_draws_the_line_where_svccfg_does(character, counts):
     command = "/bin/abcd " + character * (1008 // counts) + "wxyz"
-    fits, over = text(type="exec", start=command), text(type="exec", start=command + "x")
+    fits = text(type="exec", start=command)
+    over = text(type="exec", start=command + "x")
     assert too_long(fits) == []
     run_batch(accepts, batch(parse(fits, name="test", types=parameters(), files={}), set()))
     assert too_long(over) == [(ERROR, "groups.web.resources.app.start")]

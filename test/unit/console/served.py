@@ -18,7 +18,8 @@ from sundog.console.state import Console
 from sundog.daemon.journal import Journal
 
 #: Every user has this password; a coordinator gives root all rights.
-USER, PASSWORD = "root", "correct horse"
+USER = "root"
+PASSWORD = "correct horse"
 
 
 def until(test, within_s=60):
@@ -43,7 +44,9 @@ class Browser:
     """Keeps cookies and the CSRF token, and checks the certificate."""
 
     def __init__(self, port, certificate, token=""):
-        self.port, self.trust, self.cookies = port, tls.trusting(str(certificate)), {}
+        self.port = port
+        self.trust = tls.trusting(str(certificate))
+        self.cookies = {}
         self.headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
 
     @contextmanager
@@ -87,7 +90,9 @@ class Browser:
 
 class Served:
     def __init__(self, folder, port):
-        self.folder, self.port, self.url = folder, port, f"https://127.0.0.1:{port}"
+        self.folder = folder
+        self.port = port
+        self.url = f"https://127.0.0.1:{port}"
         self.certificate = folder / tls.CERTIFICATE
         self.console = self.server = self.loop = None
 
@@ -123,7 +128,8 @@ def serve(clusters, folder, listener=None, **settings):
                           for name, ways in clusters.items()}, **settings)
 
         async def live():
-            served.loop, served.console = asyncio.get_running_loop(), Console(given, passwords, journal)
+            served.loop = asyncio.get_running_loop()
+            served.console = Console(given, passwords, journal)
             served.server = Server(served.console, certificate)
             await served.server.live(listener)
 

@@ -59,7 +59,8 @@ def test_an_action_is_done_with_the_user_s_rights_and_is_in_both_journals(consol
 
 
 def test_wrong_requests_are_refused_in_words(console, shop):
-    root, path = console.browser(), "/api/v1/clusters/shop/request"
+    root = console.browser()
+    path = "/api/v1/clusters/shop/request"
     for reply, status, said in (
             (root.ask("maintain", request="suspend", grup="web"), 400, "unknown word 'grup'"),
             (root.ask("request", request="move"), 400, "group is missing"),
@@ -79,7 +80,8 @@ def test_an_operation_added_to_the_table_is_in_the_api_and_its_description(conso
         return {"ok": True, "twice": 2 * number}
     monkeypatch.setitem(OPERATIONS, "double", Operation(COMMAND, READ, {"number": Word("number")}, "twice that"))
     shop.control._handlers["double"] = double
-    root, described = console.browser(), console.stranger().get("/api/v1/openapi.json").json
+    root = console.browser()
+    described = console.stranger().get("/api/v1/openapi.json").json
     assert root.ask("double", number=21).json["twice"] == 42
     words = described["paths"]["/api/v1/clusters/{cluster}/double"]["post"]["requestBody"]["content"]
     assert words["application/json"]["schema"]["properties"] == {"number": {"type": "integer"}}
@@ -119,7 +121,8 @@ def test_a_calm_stream_has_events_by_which_a_page_knows_that_it_lives(console, m
 
 
 def test_logins_through_two_ports_of_localhost_keep_a_cookie_each(console):
-    browser, tunnels = console.stranger(), {"ann": {"Host": "localhost:3123"}, "root": {"Host": "localhost:3124"}}
+    browser = console.stranger()
+    tunnels = {"ann": {"Host": "localhost:3123"}, "root": {"Host": "localhost:3124"}}
     for user, host in tunnels.items():
         browser.send("POST", "/api/v1/session", {"user": user, "password": PASSWORD}, host)
     assert [browser.send("GET", "/api/v1/session", None, host).json["user"] for host in tunnels.values()] == [*tunnels]
@@ -131,7 +134,8 @@ def test_another_host_is_followed_when_one_is_cut_off_or_hangs(shop, tmp_path, m
     def shown():
         return console.console.feeds["shop"].status["node"]
 
-    thawed, hung = threading.Event(), []
+    thawed = threading.Event()
+    hung = []
     with coordinator(tmp_path, "n2") as two, serve({"shop": [shop.path, two.path]}, tmp_path) as console:
         root = console.browser()
         shop.becomes(leader=None)
@@ -148,7 +152,8 @@ def test_another_host_is_followed_when_one_is_cut_off_or_hangs(shop, tmp_path, m
 
 
 def test_a_console_outside_shows_a_cluster_by_its_token_and_certificate(console, shop, tmp_path):
-    trust, token = tls.trusting(str(console.certificate)), TOKENS[0].secret
+    trust = tls.trusting(str(console.certificate))
+    token = TOKENS[0].secret
     with serve({"shop": [Remote(console.url, "shop", token, trust)], "token": [Remote(console.url, "shop", "x", trust)],
                 "trust": [Remote(console.url, "shop", token, tls.trusting(""))]}, tmp_path) as outside:
         ann = outside.browser("ann")
@@ -172,7 +177,8 @@ def test_a_token_opens_only_what_its_access_names(console, shop):
 
 
 def test_nothing_is_told_or_done_without_session_and_csrf_token(console, shop):
-    browser, path = console.stranger(), "/api/v1/clusters/shop/request"
+    browser = console.stranger()
+    path = "/api/v1/clusters/shop/request"
     for closed in ("/api/v1/clusters", "/api/v1/events", "/api/v1/session", "/metrics", "/%61pi/v1/clusters"):
         assert browser.send("GET", closed, headers={"Host": "x/y?"}).status == 401
     login = {"user": "root", "password": PASSWORD}
@@ -216,7 +222,9 @@ def test_attempts_count_by_network_and_are_forgotten():
 def test_a_session_ends_when_idle_and_at_last_however_busy():
     now = [0.0]
     sessions = Sessions(10, 25, lambda: now[0])
-    idle, busy, seen = sessions.begin("ann"), sessions.begin("ann"), []
+    idle = sessions.begin("ann")
+    busy = sessions.begin("ann")
+    seen = []
     for now[0] in (9, 18, 26):
         seen.append((sessions.lasts(idle), sessions.lasts(busy)))
         sessions.touch(busy)
@@ -230,6 +238,7 @@ def test_pam_s_messages_are_read_as_solaris_lays_them_out():
 
 def test_a_configuration_that_the_command_refuses_is_not_applied(console):
     source = (PARTS / "cluster.yaml").read_text() + "fence:\n  n1: [{type: agent, agent: fence_own}]\n"
-    files, browser = {"zones/web1.cfg": (PARTS / "zones/web1.cfg").read_text()}, console.browser()
+    files = {"zones/web1.cfg": (PARTS / "zones/web1.cfg").read_text()}
+    browser = console.browser()
     for op in ("diff", "apply"):
         assert "fence_own is none of the agents" in browser.ask(op, source=source, files=files).json["error"]

@@ -16,7 +16,8 @@ TLS = "tls: {certificate_file: FOLDER/certificate.pem, key_file: FOLDER/key.pem}
 
 def make(folder, from_day, to_day, name="certificate.pem", is_authority=False):
     """Append a certificate that is valid between these days from now. The first of certificate.pem gets key.pem."""
-    key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(timezone.utc)
+    key = ec.generate_private_key(ec.SECP256R1())
+    now = datetime.now(timezone.utc)
     subject = x509.Name.from_rfc4514_string(f"CN=host{x509.random_serial_number()}")
     builder = x509.CertificateBuilder(subject, subject, key.public_key(), x509.random_serial_number(),
                                       now + timedelta(from_day), now + timedelta(to_day))

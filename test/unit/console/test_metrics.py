@@ -36,7 +36,8 @@ def test_a_silent_cluster_and_a_missing_part_are_said_and_names_stay_text(tmp_pa
 
 
 def test_an_earlier_coordinators_group_is_ill_by_the_ledger_or_by_what_its_owner_finds():
-    bad, stays = {"state": "bad"}, "ill on n1: db: refused; stays: it has no other node"
+    bad = {"state": "bad"}
+    stays = "ill on n1: db: refused; stays: it has no other node"
     told = status(stays=group(why=stays, ill="ill on n1: db: refused"), resource=group(watch={"db": bad}),
                   monitor=group(monitors={"page": bad}),
                   well=group(watch={"db": {"state": "good"}}), member=group(monitors={"a": {**bad, "acts": False}}),

@@ -48,11 +48,14 @@ class Issuer(BaseHTTPRequestHandler):
 
 @pytest.fixture(scope="module")
 def console(tmp_path_factory):
-    folder, listener = tmp_path_factory.mktemp("oidc"), listen("127.0.0.1", 0)
+    folder = tmp_path_factory.mktemp("oidc")
+    listener = listen("127.0.0.1", 0)
     with pytest.MonkeyPatch.context() as patch, HTTPServer(("127.0.0.1", 0), Issuer) as issuer:
         users(patch)
         issuer.socket = tls.self_signed(str(folder)).wrap_socket(issuer.socket, server_side=True)
-        issuer.url, issuer.codes, issuer.userinfo = f"https://127.0.0.1:{issuer.server_port}", {}, {}
+        issuer.url = f"https://127.0.0.1:{issuer.server_port}"
+        issuer.codes = {}
+        issuer.userinfo = {}
         provider = Provider(issuer.url, f"https://127.0.0.1:{listener.getsockname()[1]}", "sundog", "s:cret",
                             tls.trusting(str(folder / tls.CERTIFICATE)), "email", {"Ann@example.com": "ann"})
         threading.Thread(target=issuer.serve_forever, args=(0.02,), daemon=True).start()
@@ -67,7 +70,8 @@ def console(tmp_path_factory):
 
 def at_the_provider(console, **changes):
     """A browser that has logged in there, and the address to which it is sent back."""
-    browser, console.console.attempts = console.stranger(), Attempts()
+    browser = console.stranger()
+    console.console.attempts = Attempts()
     location = browser.get(browser.get("/api/v1/session").json["oidc"]).headers["Location"]
     asked = dict(parse_qsl(urlsplit(location).query))
     claims = {"iss": console.issuer.url, "aud": "sundog", "sub": "17", "exp": time.time() + 600,

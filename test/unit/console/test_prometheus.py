@@ -14,7 +14,8 @@ from unit.console.scrapes import answers, problem, samples
 
 RULES = {rule["alert"]: rule for group in yaml.safe_load(main.ALERT_RULES.read_text())["groups"]
          for rule in group["rules"]}
-OWNER_DOWN, VOTE_LOST = problem("group-owner-down", "web", "n1"), problem("vote-lost", "witness")
+OWNER_DOWN = problem("group-owner-down", "web", "n1")
+VOTE_LOST = problem("vote-lost", "witness")
 FAILING = [problem(code, "web") for code in ("group-unhealthy", "group-recovering", "group-down")]
 DRAINED = problem("maintenance", "node n1", "n1", planned=True)
 EARLIER = answers()

@@ -19,7 +19,8 @@ UIDS = {name: 7000 + number for number, name in enumerate(HELD)}
 
 def users(monkeypatch):
     """Name -> authorisations, which a test may change at any time."""
-    held, names = dict(HELD), {uid: name for name, uid in UIDS.items()}
+    held = dict(HELD)
+    names = {uid: name for name, uid in UIDS.items()}
     monkeypatch.setattr(callers, "account", lambda who: (names.get(who, who), held.get(names.get(who, who), [])))
     monkeypatch.setattr(callers, "KEPT_S", 0)
     return held
@@ -68,7 +69,8 @@ class Shop(Desk):
 @contextmanager
 def coordinator(folder, name="n1"):
     """Fails if anything has happened that would end a daemon."""
-    shop, defects = Shop(folder, name), []
+    shop = Shop(folder, name)
+    defects = []
     shop.loop.set_exception_handler(lambda loop, context: defects.append(context))
     thread = threading.Thread(target=shop.loop.run_forever, daemon=True)
     thread.start()

@@ -9,7 +9,8 @@ from sundog import peers
 
 def test_a_connection_that_fails_while_its_request_is_cancelled_is_no_unhandled_error(monkeypatch):
     async def scene():
-        unhandled, connecting = [], asyncio.Event()
+        unhandled = []
+        connecting = asyncio.Event()
         asyncio.get_running_loop().set_exception_handler(lambda loop, context: unhandled.append(context))
 
         async def fails_when_cancelled(*_):

@@ -81,7 +81,8 @@ def serve(tmp_path, scene: Callable[[Call, Counter, Control, Journal], Any]) -> 
 
     async def run() -> None:
         asyncio.get_running_loop().set_exception_handler(lambda loop, context: defects.append(context["exception"]))
-        desk, journal = Counter(), Journal(str(tmp_path / "journal"), lambda text: None)
+        desk = Counter()
+        journal = Journal(str(tmp_path / "journal"), lambda text: None)
         control = Control(asyncio.get_running_loop(), str(tmp_path / "control"), desk, journal)
         await control.open()
         try:

@@ -50,7 +50,8 @@ def test_any_host_shows_the_lines_of_all_also_without_its_coordinator(tmp_path, 
         for _ in range(entries.RECENT):                         # n2 has to read its files now.
             two.run.journal.add("JOINED", "notice", "filler")
             await asyncio.sleep(0)                                  # all three daemons live in this loop
-        out, err = "", "missing"
+        out = ""
+        err = "missing"
         while "missing" in err:                                     # a busy machine may not read them in time
             _, out, err = await sundog(three, "log", "--grep", "backup", "--json")
         assert [json.loads(line)["host"] for line in out.splitlines()] == ["n2", "n3", "n1"]

@@ -19,7 +19,8 @@ from sundog.solaris.run import Done
 from unit.control.desk import UIDS, coordinator, users
 
 ZONES = {"web": ["web1"], "web2": [], "pair": ["a", "b"]}
-ANN, OPERATOR = Rights(groups=frozenset({"web"})), Rights(True, True)
+ANN = Rights(groups=frozenset({"web"}))
+OPERATOR = Rights(True, True)
 
 
 @pytest.mark.parametrize(("held", "rights"), [
@@ -74,7 +75,8 @@ def shop(tmp_path, monkeypatch):
         return client.Control(made.path)
 
     with coordinator(tmp_path) as made:
-        made.held, made.called_by = users(monkeypatch), connect
+        made.held = users(monkeypatch)
+        made.called_by = connect
         yield made
 
 
@@ -94,7 +96,9 @@ def test_the_administrator_of_a_group_sees_only_that(shop):
     for group in ("web", "payroll", ""):
         shop.tell("NOTE", "notice", f"about {group or 'payroll'}", group)
     ann = shop.called_by("ann")
-    status, watched, entries = ann.status(), next(ann.changes()), list(ann.log(10, False))
+    status = ann.status()
+    watched = next(ann.changes())
+    entries = list(ann.log(10, False))
     assert "payroll" not in json.dumps([status, watched, entries])
     assert (list(watched["groups"]), len(status["maintenance"]), len(entries)) == (["web"], 3, 1)
     with pytest.raises(client.Refused, match="sundog allow guest --read"):
@@ -157,7 +161,9 @@ def test_a_connection_counts_for_its_user_until_the_last_answer_is_sent(shop, mo
         closing.set()
 
     reader = shop.called_by("reader")
-    peer_uid, close, closing = control.peer_uid, asyncio.StreamWriter.close, threading.Event()
+    peer_uid = control.peer_uid
+    close = asyncio.StreamWriter.close
+    closing = threading.Event()
     monkeypatch.setattr(control, "peer_uid", with_small_buffer)
     monkeypatch.setattr(control, "MOST_OF_A_USER", 1)
     monkeypatch.setattr(asyncio.StreamWriter, "close", noting_the_end)
@@ -215,7 +221,9 @@ def test_an_authorisation_is_added_to_those_that_a_role_has(tmp_path):
     ({"op": "note", "text": "\U0001f4a3" * 1000}, 60), ({"op": "request", "request": "clear"}, 200)],
     ids=["note", "clear"])
 def test_a_user_who_floods_the_journal_is_refused_and_others_are_not(shop, request_, burst):
-    ann, began, taken = shop.called_by("ann"), time.monotonic(), 0
+    ann = shop.called_by("ann")
+    began = time.monotonic()
+    taken = 0
     with pytest.raises(client.Refused) as refused:
         while taken < 800:
             ann.ask(**request_, group="web")

@@ -18,7 +18,8 @@ _KINDS = ("shop", "crm", "mail", "wiki", "billing", "ldap", "build", "files", "p
 
 
 def cluster():
-    draw, groups = Random(1), {}
+    draw = Random(1)
+    groups = {}
     for number in range(GROUPS):
         related = {draw.choice(("together", "apart", "after")): [list(groups)[-1]]} if number % 10 == 9 else {}
         groups[f"{draw.choice(_KINDS)}-{number}"] = {
@@ -40,14 +41,16 @@ def empty(large):
 
 def running(large):
     """All groups online, each pool known by its GUID, and as many mirrors recorded as there is room for."""
-    draw, ledger = Random(3), with_mirrors(forecast.settled(large, empty(large)))
+    draw = Random(3)
+    ledger = with_mirrors(forecast.settled(large, empty(large)))
     return ledger.with_groups({
         name: replace(entry, epoch=draw.randint(1, 40), known={f"pool {name}": str(draw.getrandbits(64))})
         for name, entry in ledger.groups.items()})
 
 
 def with_mirrors(ledger):
-    draw, names = Random(4), list(ledger.groups)[:mirrors.most_devices(ledger) // 2]
+    draw = Random(4)
+    names = list(ledger.groups)[:mirrors.most_devices(ledger) // 2]
     records = {name: PoolDevices((join_tags(draw.getrandbits(64) for _ in range(2)),)) for name in names}
     return ledger.with_groups({name: replace(ledger.groups[name], devices={f"pool {name}": record})
                                for name, record in records.items()})

@@ -173,7 +173,8 @@ def searches_text(node):
     if isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute) and node.func.attr in SEARCHES:
         return bool(node.args) and any(map(is_text, [node.func.value, *node.args]))
     if isinstance(node, ast.Compare):
-        left, right = node.left, node.comparators[0]
+        left = node.left
+        right = node.comparators[0]
         return is_text(left) and is_wording(right) \
             or is_text(right) and (is_wording(left) or isinstance(node.ops[0], (ast.In, ast.NotIn)))
     return False

@@ -153,7 +153,8 @@ def test_a_failure_is_forgotten_after_the_window_and_not_before() -> None:
 @given(st.floats(0, 1e6), st.floats(0, 2), st.floats(-2, 2))
 def test_no_lease_outlives_the_instant_at_which_a_later_leader_may_take_over(sent_at: float, delay: float,
                                                                             later: float) -> None:
-    came_at, probed_at = sent_at + delay, sent_at + delay + later
+    came_at = sent_at + delay
+    probed_at = sent_at + delay + later
     until = lease.until(sent_at, TIMING.timeout_s, TIMING.guard_s)
     # A later leader learns of this one's last acknowledged probe.
     assert not lease.is_due(came_at, probed_at) \

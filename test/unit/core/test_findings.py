@@ -17,7 +17,8 @@ from sundog.link.codec import pack_body, unpack_body
     ("links", Findings(silent={"n1": {}, "n2": {"n1/lan": 2.5, "n3/lan": -1.0}}), "n1\nn2 n1/lan=2.5 n3/lan=-1"),
     ("quorum", Findings(holders={"d1": (9.0, ""), "n1": (0.25, "abc")}, waits="why"), "why\nd1 9.000 \nn1 0.250 abc")])
 def test_an_answer_arrives_whole_and_is_text_only_in_the_first_format(version, question, found, text):
-    ask, asking = Ask("n2:1", question), Asking("n2", "1")
+    ask = Ask("n2:1", question)
+    asking = Asking("n2", "1")
     asking.requested(0.0, ask)
     outcome = answered(ask, Ledger(format=version), found)
     assert (outcome.text, outcome.findings) == ((text, None) if version == formats.FIRST else ("", found))

@@ -18,7 +18,8 @@ from unit.core import large
 
 @pytest.fixture(scope="module")
 def after_loss():
-    cluster, lost = large.cluster(), dict.fromkeys(large.HOSTS[:15], "it is not in the cluster now")
+    cluster = large.cluster()
+    lost = dict.fromkeys(large.HOSTS[:15], "it is not in the cluster now")
     ledger = large.running(cluster)
     assert {entry.state for entry in ledger.groups.values()} == {"online"}
     return cluster, forecast.settled(cluster, large.without(ledger, lost), lost)
@@ -56,7 +57,9 @@ def test_it_fits_after_every_group_has_failed_once_and_15_hosts_are_lost(after_l
 
 
 def test_a_ledger_is_packed_once_for_all_nodes_and_anew_when_anything_differs():
-    packer, one, two = BodyPacker(), Ledger(1), Ledger(2)
+    packer = BodyPacker()
+    one = Ledger(1)
+    two = Ledger(2)
     assert packer.pack(LedgerIs(one, (1, "n1"))) is packer.pack(LedgerIs(one, (1, "n1")))
     for body in (LedgerIs(two, (1, "n1")), LedgerIs(two, (2, "n1")), Write(1, Block("n1", ledger=one)),
                  Write(2, Block("n1", ledger=one))):

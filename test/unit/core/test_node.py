@@ -118,7 +118,9 @@ def test_a_request_that_no_leader_answers_is_given_up_with_a_reason() -> None:
     assert len(answer) == 1 and not answer[0].ok and answer[0].remedy
 
 
-names, texts, numbers = st.sampled_from(NODES), st.sampled_from(["", "web", "n1", "x"]), st.integers(-1, 9)
+names = st.sampled_from(NODES)
+texts = st.sampled_from(["", "web", "n1", "x"])
+numbers = st.integers(-1, 9)
 ballots = st.tuples(st.integers(0, 9), names)
 seconds = st.floats(-10, 10)
 reports = st.lists(st.builds(frames.GroupReport, texts, numbers, st.sampled_from(
@@ -197,7 +199,8 @@ def test_without_a_leader_a_node_beats_to_those_who_may_lead_three_at_a_time(
 def stands_after_s(name: str, voting: int, count: int) -> float:
     """Seconds until a node that hears of no leader stands for it, from when its own promise lets it."""
     nodes = {f"n{number}": NodeSpec(f"n{number}", (), int(number <= voting)) for number in range(1, count + 1)}
-    node, now = Node(replace(CLUSTER, nodes=nodes), name, Boot("boot", 1, "host"), Stored(life="x")), 0.0
+    node = Node(replace(CLUSTER, nodes=nodes), name, Boot("boot", 1, "host"), Stored(life="x"))
+    now = 0.0
     other = Heard("lan", next(one for one in nodes if one != name), "its boot", 1, None)
     while not any(isinstance(one.body, frames.Write) for one in of(effects.Send, node.step(now, other))):
         now = node.wake_at(now)
@@ -221,7 +224,8 @@ def test_a_boot_that_another_has_replaced_is_known_by_the_ledger_that_was_stored
 @pytest.mark.parametrize("alone_s", [0.0, 5.0])
 def test_a_node_without_a_vote_that_led_last_waits_its_turn_after_a_restart_too(alone_s: float) -> None:
     """As soon as it hears a candidate it would stand against it, and neither would be elected in time."""
-    ballot, ledger = (5, "n3/n3.1"), Ledger(version=7, voters={"n1": "n1.1", "n2": "n2.1"})
+    ballot = (5, "n3/n3.1")
+    ledger = Ledger(version=7, voters={"n1": "n1.1", "n2": "n2.1"})
     stored = Stored(life="n3.1", highest=ballot, ledger=ledger,
                     blocks={"n3": frames.Block("n3", ballot, ballot, ledger, 7)})
     cluster = replace(CLUSTER, nodes={**CLUSTER.nodes, "n3": NodeSpec("n3", (), votes=0)})

@@ -148,7 +148,8 @@ class Voters:
 @given(st.integers(0, 2**32), st.sampled_from([0, 2]), st.sampled_from([0.0, 0.1, 0.4]), st.sampled_from([3, 12, 40]))
 def test_no_interleaving_chooses_two_values_for_a_version(seed: int, disks: int, loss: float, haste: int) -> None:
     """`haste` is how many frames arrive between two steps of time: few make ballots meet each other half done."""
-    voters, chance = Voters(3, disks), Random(seed)
+    voters = Voters(3, disks)
+    chance = Random(seed)
     for _ in range(250):
         voters.now += chance.choice((0.0, 0.02, 0.2, 0.5))
         name = chance.choice(("n1", "n2", "n3"))

@@ -22,7 +22,8 @@ law = settings(max_examples=60, deadline=None, derandomize=True, suppress_health
 @st.composite
 def failures(draw):
     """A cluster, the nodes that have just died, and its ledger at that moment."""
-    chance, groups = draw(st.randoms(use_true_random=True)), {}
+    chance = draw(st.randoms(use_true_random=True))
+    groups = {}
     for number in range(draw(st.integers(2, 12))):
         groups[f"g{number}"] = {
             "nodes": chance.sample(NODES, chance.randint(2, 4)), "place": chance.choice(("order", "spread", "ready")),
@@ -32,7 +33,8 @@ def failures(draw):
                if groups and chance.random() < 0.15}}
     cluster = with_rules(BARE, groups, {"cpu": chance.randint(3, 6), "seats": 5})
     assume(not any(set(one.rules.together) & set(one.rules.apart) for one in cluster.groups.values()))
-    ledger, dead = forecast.settled(cluster), dict.fromkeys(chance.sample(NODES, chance.randint(1, 2)), "dead")
+    ledger = forecast.settled(cluster)
+    dead = dict.fromkeys(chance.sample(NODES, chance.randint(1, 2)), "dead")
     return cluster, dead, ledger.with_groups({name: moves.free(entry, Cause(NODE_SILENT))
                                               for name, entry in ledger.groups.items()
                                               if entry.state == ONLINE and entry.owner in dead})
@@ -72,7 +74,8 @@ def test_a_group_stops_only_for_a_partner_or_a_higher_priority_that_waits_for_it
     cluster, dead, ledger = failure
     decisions = decide.decide(cluster, Nodes(dead), ledger, {})
     for name in decisions.keys() & hosts(ledger):
-        own, entry = cluster.groups[name].rules, decisions[name].entry
+        own = cluster.groups[name].rules
+        entry = decisions[name].entry
         assert entry.state == STOPPING
         assert any(name in decisions[other.name].entry.waits_for
                    and (other.name in own.together or other.rules.priority > own.priority)

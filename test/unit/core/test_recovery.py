@@ -16,7 +16,8 @@ from sundog.core.ledger.ledger import GroupEntry
 from sundog.resource import exec as exec_
 from unit.core.core_cell import CLUSTER, NODES, Cell, of
 
-POOL, IP = Resource("pool", "zpool", (), ()), Resource("ip", "floating-ip", (), ())
+POOL = Resource("pool", "zpool", (), ())
+IP = Resource("ip", "floating-ip", (), ())
 DB = Resource("db", "service", ("pool",), ())
 WEB = Group("web", NODES, (IP, DB, POOL))
 SILENT = "it does not answer"
@@ -87,7 +88,8 @@ def test_what_smf_gave_up_and_the_monitor_finds_too_is_one_failure_for_which_ano
 
 def test_a_command_with_a_long_timeout_is_on_trial_as_long_as_it_may_take_to_come_up() -> None:
     slow = replace(DB, type="exec", params=exec_.Params(Command("/db &"), timeout=exec_.Patience("5m")))
-    ills, web = Ills(2.0), replace(WEB, resources=(slow,))
+    ills = Ills(2.0)
+    web = replace(WEB, resources=(slow,))
     ills.gave_up(0.0, GroupFailed("web", "db", "the process died"))
     assert ills.care(0.0, web, True, True).restart == "db"
     ills.restarted(1.0, Restarted("web", 1, "db", True), web)

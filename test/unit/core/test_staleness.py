@@ -16,7 +16,8 @@ from sundog.link.codec import pack, unpack
 from unit.core import large
 
 A, B, C, D = (10 ** 18 + number for number in (1, 2, 3, 4))
-MIRROR, THREE_WAY = Vdev(9, (Vdev(A), Vdev(B))), Vdev(9, (Vdev(A), Vdev(B), Vdev(C)))
+MIRROR = Vdev(9, (Vdev(A), Vdev(B)))
+THREE_WAY = Vdev(9, (Vdev(A), Vdev(B), Vdev(C)))
 RAIDZ2 = Vdev(9, tuple(map(Vdev, (A, B, C, D))), 2)
 WITH_SPARE = Vdev(9, (Vdev(A), Vdev(8, (Vdev(B), Vdev(C)))))
 SECOND = Vdev(7, (Vdev(C), Vdev(D)))
@@ -53,7 +54,8 @@ def test_each_top_level_vdev_is_judged_and_one_without_a_record_is_left_to_zfs()
 
 
 def test_the_last_device_of_a_mirror_is_current_under_its_new_guid_and_the_detached_one_is_kept_out():
-    alone, detached = label(9, Vdev(9)), label(B, txg=500, history=1)
+    alone = label(9, Vdev(9))
+    detached = label(B, txg=500, history=1)
     assert staleness.judge(tags([A]), [alone, detached]) == ((alone,), (), ())
     assert guids(staleness.judge(tags([9]), [detached]).stale) == [B]
 
@@ -99,7 +101,8 @@ def test_a_full_ledger_takes_no_further_pool_but_keeps_its_records_up_to_date():
 
 
 def test_a_report_leaves_out_what_is_recorded_only_while_the_group_is_online():
-    ledger, report = Ledger(groups={"db": ENTRY}), GroupReport("db", 3, "online", devices=ENTRY.devices)
+    ledger = Ledger(groups={"db": ENTRY})
+    report = GroupReport("db", 3, "online", devices=ENTRY.devices)
     assert not mirrors.without_recorded(report, ledger).devices
     assert mirrors.without_recorded(replace(report, state="stopped"), ledger).devices == ENTRY.devices
 

@@ -61,7 +61,8 @@ def test_any_error_of_a_task_that_the_coordinator_needs_ends_it():
 
 
 def test_a_command_may_fail_after_the_stop_that_asked_for_it_was_replaced():
-    threads, may_fail = [], threading.Event()
+    threads = []
+    may_fail = threading.Event()
 
     class Failing(Questions):
         def lost(self, group):

@@ -88,7 +88,8 @@ def test_a_follower_misses_no_line_of_a_run_that_reuses_lost_numbers(opened, tmp
 
 def test_each_user_has_an_allowance_that_only_time_refills():
     now = [0.0]
-    allowances, ann = Allowances(lambda: now[0]), Rights(groups=frozenset({"web"}))
+    allowances = Allowances(lambda: now[0])
+    ann = Rights(groups=frozenset({"web"}))
     for _ in range(60):
         allowances.take("ann", ann, "note")
     with pytest.raises(RateLimited) as refused:

@@ -30,7 +30,8 @@ def test_a_process_may_open_what_its_hard_limit_allows(hard: int) -> None:
 
 def test_a_door_is_full_of_those_who_have_proven_nothing() -> None:
     async def scene() -> None:
-        door, proof = Door(), asyncio.get_running_loop().create_future()
+        door = Door()
+        proof = asyncio.get_running_loop().create_future()
         waiting = [asyncio.ensure_future(door.proven(f"10.0.0.{one % 8}", asyncio.shield(proof)))
                    for one in range(MOST_UNPROVEN)]
         await asyncio.sleep(0)
@@ -46,7 +47,8 @@ def test_a_door_is_full_of_those_who_have_proven_nothing() -> None:
 
 def test_one_address_cannot_keep_all_others_out() -> None:
     async def scene() -> None:
-        door, proof = Door(), asyncio.get_running_loop().create_future()
+        door = Door()
+        proof = asyncio.get_running_loop().create_future()
         waiting = [asyncio.ensure_future(door.proven("10.0.0.1", asyncio.shield(proof))) for _ in range(MOST_OF_ONE)]
         await asyncio.sleep(0)
         assert door.full("10.0.0.1") and not door.full("10.0.0.2")

@@ -40,7 +40,8 @@ def test_a_daemon_that_is_asked_to_end_while_it_begins_learns_first_what_runs_he
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n1").state == "online")
         await one.kill()
-        answers, states = threading.Event(), one.smf.states
+        answers = threading.Event()
+        states = one.smf.states
         one.smf.states = lambda: (answers.wait(10), states())[1]
         one.smf.disabled = [True]
         one.start()

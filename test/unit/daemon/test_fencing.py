@@ -75,7 +75,8 @@ def test_a_device_that_hangs_delays_no_other_and_ends_by_its_deadline(monkeypatc
         fencer = world.fencer()
         fencer.fence(Fence("n1", "b", "x"))
         fencer.fence(Fence("n2", "b", "x"))
-        first, second = await world.done.get(), await world.done.get()
+        first = await world.done.get()
+        second = await world.done.get()
         assert (first.node, first.ok) == ("n2", True)
         assert (second.node, second.ok) == ("n1", False) and "hangs" in second.reason
         world.go.set()
@@ -86,7 +87,8 @@ def test_a_device_that_hangs_delays_no_other_and_ends_by_its_deadline(monkeypatc
 def test_a_need_that_is_over_ends_it_before_the_next_level() -> None:
     async def scenario() -> None:
         world = World(n1=(level("10.0.0.1"), level("10.0.0.2")))
-        world.dead, world.needed = ["10.0.0.1"], False
+        world.dead = ["10.0.0.1"]
+        world.needed = False
         fencer = world.fencer()
         fencer.fence(Fence("n1", "b", "x"))
         done = await world.done.get()

@@ -40,7 +40,8 @@ def test_what_is_said_is_a_line_on_standard_error(imported):
 
 
 def test_a_failfast_that_cannot_complain_holds_its_deadline_all_the_same(tmp_path):
-    called, uadmin = tmp_path / "called", tmp_path / "uadmin"
+    called = tmp_path / "called"
+    uadmin = tmp_path / "uadmin"
     uadmin.write_text(f"#!/bin/sh\n[ $2 = 7 ] && exit\necho $1 $2 > {called}\nkill -9 $PPID\n")
     uadmin.chmod(0o755)
     Deadline(str(tmp_path / "kept")).set(now() + 0.5)
@@ -60,7 +61,8 @@ class Kept:
     """A journal of small files, and what is said of it."""
 
     def __init__(self, place: Path) -> None:
-        self.path, self.said = place / "journal", []
+        self.path = place / "journal"
+        self.said = []
         self.journal = Journal(str(self.path), self.said.append, largest=600)
 
     def add(self, text: str) -> None:

@@ -35,9 +35,13 @@ class Parts:
     async def stop_all(self) -> None:
         """Nothing runs, and the ledger knows."""
 
-    boot_id, ledger, timing, protection = "b", Ledger(), Timing(), Protection()
+    boot_id = "b"
+    ledger = Ledger()
+    timing = Timing()
+    protection = Protection()
     voting = SimpleNamespace(electorate=lambda: ())
-    nodes, answered = ("n1",), None
+    nodes = ("n1",)
+    answered = None
 
     @staticmethod
     def time() -> float:
@@ -103,7 +107,8 @@ def test_a_daemon_that_cannot_begin_leaves_no_deadline_for_its_end(tmp_path: Any
     async def scene(cluster: Three) -> None:
         one = await settled(cluster, "n3")
         await one.kill()
-        go, loop = asyncio.Event(), asyncio.get_running_loop()
+        go = asyncio.Event()
+        loop = asyncio.get_running_loop()
 
         def fails() -> Any:
             asyncio.run_coroutine_threadsafe(go.wait(), loop).result(5)
@@ -124,7 +129,8 @@ def test_a_daemon_that_cannot_begin_leaves_no_deadline_for_its_end(tmp_path: Any
 def test_a_restart_takes_its_deadline_back_though_failfast_was_away_for_a_moment(tmp_path: Any) -> None:
     """pkg update restarts both, and where the next coordinator cannot begin nobody else takes it back."""
     async def scene(cluster: Three) -> None:
-        one, lost = await settled(cluster, "n3"), []
+        one = await settled(cluster, "n3")
+        lost = []
 
         def answer() -> None:
             datagram, sender = one.failfast.recvfrom(256)
@@ -191,7 +197,8 @@ def test_who_has_nothing_left_votes_on_until_the_last_has_stopped_its_groups(tmp
     """All hosts are shut down, and one takes longer than its lease to stop what it has."""
     async def scene(cluster: Three) -> None:
         one = await settled(cluster, "n1")
-        stop, slow = one.smf.disable, 3 * cluster["n1"].run.cluster.timing.timeout_s
+        stop = one.smf.disable
+        slow = 3 * cluster["n1"].run.cluster.timing.timeout_s
 
         def disable(fmris: Any, lasting: bool) -> None:
             time.sleep(slow)
@@ -240,7 +247,8 @@ def test_a_coordinator_goes_on_for_a_group_that_somebody_uses(tmp_path: Any, mon
     monkeypatch.setattr(handover, "_FIRST_PAUSE_S", 0.3)
 
     async def scene(cluster: Three) -> None:
-        one, users = await settled(cluster, "n1"), ["process 312 (sh) of ann sits in /tank"]
+        one = await settled(cluster, "n1")
+        users = ["process 312 (sh) of ann sits in /tank"]
         one.smf.holders = lambda group, name: users                                 # type: ignore[method-assign]
         await cluster.until(lambda: one.run.node.ledger.format > 1)
         one.smf.disabled = [True]

@@ -53,7 +53,8 @@ def test_five_groups_on_one_host_are_balanced_and_failures_are_forecast(tmp_path
 
 
 def test_a_group_goes_home_when_the_clock_reaches_its_window(tmp_path, monkeypatch):
-    hours, looks = [1], []
+    hours = [1]
+    looks = []
 
     def localtime():
         looks.append(hours[-1])

@@ -37,7 +37,8 @@ def test_the_vote_file_gives_back_the_ledger_and_goes_on_counting_starts(host: P
     var = host / "var/sundog"
     store = Store(str(var / "ledger"))
     stored = recall(store, str(var / "incarnation"), str(host / "incarnation"))
-    ledger, group = stored.ledger, stored.ledger.groups["tcp"]
+    ledger = stored.ledger
+    group = stored.ledger.groups["tcp"]
     assert (group.state, group.owner, group.epoch, group.known) == (STARTING, "n2", 4, {})
     assert set(ledger.members) == {"n1", "n2"} and set(ledger.voters) == {"disk1", "n1", "n2"}
     assert ledger.voters["n1"] == stored.life and ledger.format == formats.FIRST and not stored.distrust

@@ -22,7 +22,8 @@ def filled(tmp_path):
 
 
 def test_a_running_coordinator_writes_every_piece_again(tmp_path, filled, monkeypatch):
-    snapshot, rounds = contents(tmp_path), []
+    snapshot = contents(tmp_path)
+    rounds = []
 
     async def sleep(seconds):
         rounds.append(seconds)

@@ -53,7 +53,8 @@ class Obedient(Surroundings):
     """A host whose methods ask the daemon for the permit and report to it, as sundog.method does."""
 
     def __init__(self, control: str, hostid: str) -> None:
-        self.control, self._hostid = control, hostid
+        self.control = control
+        self._hostid = hostid
         self.now: Dict[str, Seen] = {}
         self.problems: Dict[str, str] = {}
         self.network: Dict[str, str] = {}
@@ -177,7 +178,9 @@ class Machine:
 
 class Three:
     def __init__(self, tmp_path: Any, machines: List[Machine], text: Callable[..., str]) -> None:
-        self.tmp_path, self.machines, self.text = tmp_path, machines, text
+        self.tmp_path = tmp_path
+        self.machines = machines
+        self.text = text
 
     def __getitem__(self, name: str) -> Machine:
         return next(one for one in self.machines if one.name == name)
@@ -249,7 +252,8 @@ def test_every_node_explains_what_only_the_leader_has_heard(tmp_path):
         await cluster.until(lambda: cluster.owner() == "n1" and cluster["n3"].run.node.leader is not None)
         leader = cluster["n3"].run.node.leader
         wanted = [{"node": "n1", "verdict": "chosen"}, {"node": "n2", "verdict": "data: no such pool"}]
-        node, loop = cluster[leader].run.node, asyncio.get_running_loop()
+        node = cluster[leader].run.node
+        loop = asyncio.get_running_loop()
         await cluster.until(lambda: node.explain(loop.time(), "web").candidates[1].verdict != "fits")
         for machine in cluster.machines:
             told = (await machine.ask(op="explain", group="web"))["explain"]
@@ -323,7 +327,8 @@ def test_after_a_power_cut_the_group_comes_up_elsewhere_and_the_dead_node_comes_
 
 
 def test_wall_clocks_that_are_set_on_all_nodes_move_nothing(tmp_path, monkeypatch):
-    step_s, real = [0.0], time.time
+    step_s = [0.0]
+    real = time.time
     monkeypatch.setattr("sundog.daemon.loop.time.time", lambda: real() + step_s[0])
 
     async def scene(cluster: Three) -> None:
@@ -397,7 +402,8 @@ def test_nonsense_in_an_applied_configuration_is_refused_with_its_place(tmp_path
 
 def test_connections_that_cannot_be_accepted_are_told_of_and_end_nothing(tmp_path):
     async def scene(cluster: Three) -> None:
-        one, loop = cluster["n1"], asyncio.get_running_loop()
+        one = cluster["n1"]
+        loop = asyncio.get_running_loop()
         await cluster.until(lambda: cluster.owner() == "n1")
         for _ in range(3):
             one.run._crashed(loop, {"message": "socket.accept() out of system resource", "socket": None,

@@ -44,7 +44,8 @@ def test_the_stretch_of_a_group_reaches_its_monitors_and_methods_and_ends_by_its
     monkeypatch.setattr(instances, "names", lambda kind: Task._fields)
 
     async def scene(cluster):
-        one, limits = await ready(cluster), []
+        one = await ready(cluster)
+        limits = []
         one.smf.stretch, plain_s = lambda _, factors: limits.append(factors), within_s(one)
         for wrong in ({"factor": 0.5}, {"factor": 101}, {"factor": float("nan")}, {"for_s": 0}, {"group": "mail"}):
             assert not (await one.ask(**{"op": "stretch", "factor": 2, "for_s": 60, **wrong}))["ok"]
@@ -59,7 +60,8 @@ def test_the_stretch_of_a_group_reaches_its_monitors_and_methods_and_ends_by_its
 
 def test_timeout_and_links_change_while_the_group_runs_also_for_a_host_that_was_off(tmp_path):
     async def scene(cluster):
-        one, three = await ready(cluster), cluster["n3"]
+        one = await ready(cluster)
+        three = cluster["n3"]
         moved = cluster.text().replace("127.0.173.", "127.0.174.").replace("public", "other").replace("2s", "3s")
         refused = await one.ask(op="apply", source=moved.replace("127.0.172.", "127.0.175."))
         assert "no link between n1 and n2 stays" in refused["error"]

@@ -101,7 +101,8 @@ class Programs:
     """The real program, with uadmin and the paths under a directory of the test."""
 
     def __init__(self, folder: Path) -> None:
-        self.run, self.called = folder / "run", folder / "called"
+        self.run = folder / "run"
+        self.called = folder / "called"
         uadmin = folder / "uadmin"
         uadmin.write_text(f"#!/bin/sh\necho $1 $2 >> {self.called}\n[ $2 = 7 ] || kill -9 $PPID\n")
         uadmin.chmod(0o755)
@@ -231,7 +232,8 @@ class Host:
     """uadmin(2) of a host on which a device is being attached: A_REBOOT hangs, only A_DUMP ends it."""
 
     def __init__(self, monkeypatch) -> None:
-        self.calls, self.pid = [], os.getpid()
+        self.calls = []
+        self.pid = os.getpid()
         monkeypatch.setattr(ending, "_call", self.uadmin)
         monkeypatch.setattr(ending, "run_uadmin", lambda *words: self.calls.append(("uadmin", *words)))
 
@@ -242,7 +244,8 @@ class Host:
 
 
 def test_a_reset_that_waits_for_a_device_becomes_a_panic_at_once(monkeypatch):
-    host, ready = Host(monkeypatch), ending.Ready()
+    host = Host(monkeypatch)
+    ready = ending.Ready()
     began = now()
     monkeypatch.setattr(ending, "_TRY_AGAIN_S", 0.0)
     ending.reset("reset", ready)
@@ -252,7 +255,8 @@ def test_a_reset_that_waits_for_a_device_becomes_a_panic_at_once(monkeypatch):
 
 
 def test_who_comes_second_leaves_a_reset_to_failfast(monkeypatch):
-    host, waited = Host(monkeypatch), []
+    host = Host(monkeypatch)
+    waited = []
     monkeypatch.setattr(ending.time, "sleep", waited.append)
     ending.reset("reset")
     assert waited == [0.1] and host.calls[0] == (5, 1)
@@ -262,7 +266,8 @@ def test_who_comes_second_leaves_a_reset_to_failfast(monkeypatch):
 
 def test_while_the_host_is_rebooted_past_smf_sigterm_is_the_deadline(kept, tmp_path, monkeypatch):
     """reboot(8) and halt(8) kill failfast itself a few seconds later, before they unmount."""
-    resetting, expired = tmp_path / "resetting", []
+    resetting = tmp_path / "resetting"
+    expired = []
     monkeypatch.setattr(server, "RESETTING", str(resetting))
     monkeypatch.setattr(server, "is_disabled", lambda wait_s: True)
     keeper = Keeper(kept)

@@ -57,7 +57,8 @@ def test_a_new_failfast_hides_an_earlier_coordinator_and_answers_it(run):
 
 @pytest.mark.parametrize("before", ["replace", "symlink"])
 def test_a_failfast_that_starts_while_the_coordinator_hides_the_earlier_one_is_reached(run, monkeypatch, before):
-    started, call = [], getattr(os, before)
+    started = []
+    call = getattr(os, before)
 
     def interrupted(*paths):
         monkeypatch.setattr(os, before, call)

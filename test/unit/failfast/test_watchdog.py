@@ -18,7 +18,8 @@ class Controller:
     """A stand-in for ipmitool that writes down how it was called, one line a call, and fails while `down` exists."""
 
     def __init__(self, folder: Path) -> None:
-        self.calls, self.down = folder / "calls", folder / "down"
+        self.calls = folder / "calls"
+        self.down = folder / "down"
         self.program = folder / "ipmitool"
         self.program.write_text(f"#!/bin/sh\ntest -e {self.down} && exit 1\necho $* >> {self.calls}\n")
         self.program.chmod(0o755)
@@ -36,11 +37,14 @@ class Controller:
         return self.calls.read_text().splitlines() if self.calls.exists() else []
 
 
-SET, NONE, STROKE = "raw 0x06 0x24 0x04 1 0 0x10 44 1", "raw 0x06 0x24 0x04 0 0 0x10 44 1", "raw 0x06 0x22"
+SET = "raw 0x06 0x24 0x04 1 0 0x10 44 1"
+NONE = "raw 0x06 0x24 0x04 0 0 0x10 44 1"
+STROKE = "raw 0x06 0x22"
 
 
 def test_the_watchdog_counts_while_a_deadline_is_held_and_is_stroked_four_times_in_its_period(tmp_path):
-    controller, watchdog = Controller(tmp_path), Watchdog()
+    controller = Controller(tmp_path)
+    watchdog = Watchdog()
     watchdog.follow(30.0, 0, [str(controller.program)])
     assert controller.run(watchdog, 90.0, False) == [NONE]
     assert controller.run(watchdog, 99.0, False) == []
@@ -54,7 +58,8 @@ def test_the_watchdog_counts_while_a_deadline_is_held_and_is_stroked_four_times_
 
 
 def test_a_controller_that_does_not_answer_is_set_anew_when_it_does(tmp_path):
-    controller, watchdog = Controller(tmp_path), Watchdog()
+    controller = Controller(tmp_path)
+    watchdog = Watchdog()
     watchdog.follow(30.0, 0, [str(controller.program)])
     controller.run(watchdog, 100.0, True)
     controller.down.touch()
@@ -67,7 +72,8 @@ def test_a_controller_that_does_not_answer_is_set_anew_when_it_does(tmp_path):
 
 
 def test_a_watchdog_that_is_taken_out_of_the_configuration_is_stopped_however_often_it_takes(tmp_path):
-    controller, watchdog = Controller(tmp_path), Watchdog()
+    controller = Controller(tmp_path)
+    watchdog = Watchdog()
     watchdog.follow(30.0, 0, [str(controller.program)])
     controller.run(watchdog, 100.0, True)
     controller.down.touch()
@@ -79,7 +85,8 @@ def test_a_watchdog_that_is_taken_out_of_the_configuration_is_stopped_however_of
 
 
 def test_an_interrupt_of_the_last_second_is_set_with_the_countdown(tmp_path):
-    controller, keeper = Controller(tmp_path), Keeper(str(tmp_path / "kept"))
+    controller = Controller(tmp_path)
+    keeper = Keeper(str(tmp_path / "kept"))
     assert keeper.answer(b"watchdog x1 30.0\0" + b"3\0" + str(controller.program).encode()) == b"ok x1"
     assert controller.run(keeper.watchdog, 101.0, True) == ["raw 0x06 0x24 0x04 49 1 0x10 44 1", STROKE]
 
@@ -101,7 +108,9 @@ def test_it_waits_for_a_request_alone_when_nothing_is_held_and_no_child_runs(kep
 
 
 def test_the_time_that_starting_a_child_takes_is_not_waited_again(tmp_path, kept, monkeypatch):
-    sock, keeper, waits = listen(str(tmp_path / "failfast")), Keeper(kept), []
+    sock = listen(str(tmp_path / "failfast"))
+    keeper = Keeper(kept)
+    waits = []
     keeper.lease.set(100.0)
     monkeypatch.setattr(server, "_wait_ms", lambda keeper, instant: waits.append(instant) or 0)
     keeper.watchdog.step = lambda instant, held: waits.append(-instant)
@@ -111,7 +120,9 @@ def test_the_time_that_starting_a_child_takes_is_not_waited_again(tmp_path, kept
 
 
 def test_a_host_is_reset_in_time_while_the_controller_keeps_ipmitool_waiting(tmp_path, kept):
-    sock, keeper, late_s = listen(str(tmp_path / "failfast")), Keeper(kept), []
+    sock = listen(str(tmp_path / "failfast"))
+    keeper = Keeper(kept)
+    late_s = []
     keeper.watchdog.follow(20.0, 0, ["sh", "-c", "exec sleep 5"])
     at = now() + 0.23
     keeper.lease.set(at)

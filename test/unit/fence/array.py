@@ -7,7 +7,10 @@ from typing import Any, Dict, List, Optional, Sequence
 from sundog.solaris.run import Done
 
 TYPES = {"1": "Write Exclusive", "5": "Write Exclusive, registrants only", "7": "Write Exclusive, all registrants"}
-CONFLICT, ILLEGAL, ATTENTION, NO_DEVICE = 24, 5, 6, 56
+CONFLICT = 24
+ILLEGAL = 5
+ATTENTION = 6
+NO_DEVICE = 56
 
 
 class Array:
@@ -84,5 +87,6 @@ class Array:
         for one in gone:
             del self.disks[path][one]
         if self.held.get(path) in gone:
-            self.held[path], self.types[path] = host, options["--prout-type"]
+            self.held[path] = host
+            self.types[path] = options["--prout-type"]
         return 0, "", ""

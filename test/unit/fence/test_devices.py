@@ -32,7 +32,8 @@ class Tool:
     """Answers every call alike, and remembers what it was asked."""
 
     def __init__(self, rc: int, out: str = "", err: str = "", timed_out: bool = False) -> None:
-        self.answer, self.timed_out = (rc, out, err), timed_out
+        self.answer = (rc, out, err)
+        self.timed_out = timed_out
         self.asked: List[Sequence[str]] = []
         self.inputs: List[Optional[str]] = []
 

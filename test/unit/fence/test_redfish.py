@@ -28,7 +28,9 @@ class Service(http.server.ThreadingHTTPServer):
 
     def __init__(self, context: ssl.SSLContext) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
-        self.context, self.power, self.basic = context, "On", True
+        self.context = context
+        self.power = "On"
+        self.basic = True
         self.sessions: Dict[str, str] = {}
         self.refuses: Any = None
         self.resets: Optional[List[str]] = RESETS
@@ -198,6 +200,8 @@ def test_a_controller_says_itself_why_it_refuses(device: Any, service: Service) 
                                                 (None, ["On", "ForceOff"])])
 def test_a_machine_that_may_be_suspended_is_not_off(device: Any, service: Service, by_info: bool,
                                                     resets: Optional[List[str]], doings: List[str]) -> None:
-    service.power, service.resets, service.by_info = "Off", resets, by_info
+    service.power = "Off"
+    service.resets = resets
+    service.by_info = by_info
     assert not switch_off(device()).acted
     assert service.done == doings and device().status(5) == OFF

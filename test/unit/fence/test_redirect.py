@@ -71,7 +71,8 @@ def test_a_redirect_to_another_path_is_followed(controller: Controller, device: 
     controller.to = to
     assert device.status(5) == OFF
     device.off(5)
-    order, reset = '{"ResetType": "ForceOff"}', "/redfish/v1/Systems/1/Actions/ComputerSystem.Reset"
+    order = '{"ResetType": "ForceOff"}'
+    reset = "/redfish/v1/Systems/1/Actions/ComputerSystem.Reset"
     assert controller.asked[-2:] == [f"POST {reset} {order}", f"POST {reset}/ {order}"]
 
 

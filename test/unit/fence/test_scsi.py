@@ -21,7 +21,8 @@ from sundog.solaris.run import CommandNotRun, Done
 from sundog.solaris.sgpersist import Disk, NotSupported, Reservation
 from unit.fence.array import Array
 
-A, B = "/dev/rdsk/c0t3d0s2", "/dev/rdsk/c0t4d0s2"
+A = "/dev/rdsk/c0t3d0s2"
+B = "/dev/rdsk/c0t4d0s2"
 CAPTURES = Path(__file__).parents[2] / "data/sg_persist"
 
 

@@ -25,7 +25,9 @@ class Board(Device):
 
     def __init__(self, states: List[Any], timeout_s: float = 20.0) -> None:
         super().__init__(FenceLevel("manual", Manual(), timeout_s), "n1")
-        self.states, self.offs, self.now = states, 0, 0.0
+        self.states = states
+        self.offs = 0
+        self.now = 0.0
 
     def status(self, patience_s: float) -> str:
         state = self.states.pop(0) if len(self.states) > 1 else self.states[0]
@@ -61,7 +63,8 @@ class Machine(Tool):
 
     def __init__(self, state: str, wakes: bool = True) -> None:
         super().__init__(0)
-        self.state, self.wakes = state, wakes
+        self.state = state
+        self.wakes = wakes
 
     def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
         super().__call__(argv, timeout_s=timeout_s, input=input)
@@ -111,7 +114,8 @@ class Cloud(Board):
 
     def __init__(self) -> None:
         super().__init__([OFF])
-        self.wanted, self.ready_at = OFF, 0.0
+        self.wanted = OFF
+        self.ready_at = 0.0
 
     def status(self, patience_s: float) -> str:
         return self.wanted if self.now >= self.ready_at else UNKNOWN

@@ -18,7 +18,9 @@ BEGAN = 1_700_000_000.0
 def fetch(store, other):
     own = store.digests()
     differing = [one for one, digest in other.digests().items() if own.get(one) != digest]
-    start, more, added = 0, True, []
+    start = 0
+    more = True
+    added = []
     while more:
         lines, more = other.page(differing, start)
         start += len(lines)
@@ -28,9 +30,14 @@ def fetch(store, other):
 
 class Node:
     def __init__(self, cluster, name):
-        self.cluster, self.name, self.folder = cluster, name, cluster.folder / name
+        self.cluster = cluster
+        self.name = name
+        self.folder = cluster.folder / name
         self.folder.mkdir()
-        self.ledger, self.wall_offset_s, self.told, self.bad_monitors = Ledger(), 0.0, [], []
+        self.ledger = Ledger()
+        self.wall_offset_s = 0.0
+        self.told = []
+        self.bad_monitors = []
         self.boot()
 
     def boot(self):
@@ -45,7 +52,8 @@ class Node:
         self.chronicle.written = lambda entry: self.store.add([entry])
 
     def learns(self, ledger, leaving=()):
-        before, self.ledger = self.ledger, ledger
+        before = self.ledger
+        self.ledger = ledger
         self.chronicle.follow(before, ledger, self.cluster.leader == self.name, leaving, lambda node: 3.0)
 
     def looks(self, leader):
@@ -74,7 +82,10 @@ class Cluster:
     """Group db is online on n1, which leads. `present`: the nodes that hear of each change."""
 
     def __init__(self, folder):
-        self.folder, self.now, self.leader, self.ledger = folder, 0.0, "n1", Ledger()
+        self.folder = folder
+        self.now = 0.0
+        self.leader = "n1"
+        self.ledger = Ledger()
         self.nodes = {name: Node(self, name) for name in NAMES}
         self.present = list(NAMES)
         self.commit(members={name: Member(f"boot-{name}", 1, name) for name in NAMES})

@@ -15,7 +15,9 @@ def test_stored_records_reach_the_chronicle_though_the_first_round_is_cancelled(
     record = {**stamped("RESOURCE-ILL", "error", "db of group db is ill", "db", "n1"), "ledger": 3, "own": 1,
               "order": 7.0, "by": "n1"}
     HistoryStore(str(tmp_path), "shop").add([record])
-    has_read, may_return, learned = threading.Event(), threading.Event(), []
+    has_read = threading.Event()
+    may_return = threading.Event()
+    learned = []
 
     class SlowStore(HistoryStore):
         def load(self, *given):
@@ -25,7 +27,8 @@ def test_stored_records_reach_the_chronicle_though_the_first_round_is_cancelled(
             return found
 
     async def scene():
-        loop, ledger = asyncio.get_running_loop(), Ledger(version=5)
+        loop = asyncio.get_running_loop()
+        ledger = Ledger(version=5)
         peers = Peers(lambda: SimpleNamespace(nodes=["n1"]), "n1", b"")
         sync = HistorySync(loop, SlowStore(str(tmp_path), "shop"), SimpleNamespace(learn=learned.append), peers,
                            lambda: ledger, lambda: "n1", Defects("n1", loop.time, print))

@@ -57,10 +57,12 @@ def test_a_node_that_joins_later_gets_the_history_and_adds_nothing_to_it(cluster
 
 @pytest.mark.parametrize("seed", range(6))
 def test_the_histories_agree_whatever_each_node_has_missed(cluster, seed):
-    draw, owner = random.Random(seed), "n1"
+    draw = random.Random(seed)
+    owner = "n1"
     for _ in range(6):
         cluster[draw.choice(NAMES)].wall_offset_s = draw.uniform(-HOURS_S, HOURS_S)
-        dead, owner = owner, draw.choice([name for name in NAMES if name != owner])
+        dead = owner
+        owner = draw.choice([name for name in NAMES if name != owner])
         cluster.cut_power(dead, owner)
         cluster.now += 100
         cluster.bring_back(dead)
@@ -324,7 +326,9 @@ def test_incidents_of_a_ledger_that_was_lost_stay_apart_from_those_of_the_new_on
     old, = cluster.incidents()
     node = cluster["n2"]
     node.chronicle.close()
-    cluster.ledger, node.ledger, cluster.present = Ledger(), Ledger(), ["n2"]
+    cluster.ledger = Ledger()
+    node.ledger = Ledger()
+    cluster.present = ["n2"]
     node.boot()
     cluster.commit(members={name: Member("new", 1, name) for name in NAMES})
     node.store = history_store.HistoryStore(str(node.folder), "shop")

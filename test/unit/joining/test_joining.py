@@ -73,7 +73,8 @@ def site(tmp_path: Path, paper: Certificate, monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setattr(proof, "ROUNDS", 1000)
     monkeypatch.setattr(door, "_WRONG_COSTS_S", 0.0)
     monkeypatch.setattr(home, "own_name", lambda: "n1")
-    etc, other = tmp_path / "n1", tmp_path / "n2"
+    etc = tmp_path / "n1"
+    other = tmp_path / "n2"
     etc.mkdir()
     other.mkdir()
     # The key's place is one for all hosts: here it is n2's, and n1's reads the same words from its own folder.
@@ -235,7 +236,8 @@ def test_one_code_lets_one_host_in(site: Site) -> None:
 
 
 def test_several_hosts_join_together_and_get_the_same_configuration(site: Site, tmp_path: Path) -> None:
-    host_, told = site.reception, site.told
+    host_ = site.reception
+    told = site.told
     Path(site.guest.key).write_text(KEY)                # one place for both here, who would be in each other's way
     host_.__init__(host_.home, told.append, 2)          # type: ignore[misc]
     first: List[Any] = []

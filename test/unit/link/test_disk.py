@@ -20,7 +20,8 @@ from sundog.link.frame import cluster_id
 from sundog.link.holder import HolderRefused
 from sundog.link.partition.disk import _SLOT_HEAD, SLOT, UNIT, DiskFailed, DiskUnusable, SlotDisk
 
-KEY, OTHER_KEY = bytes(range(32)), bytes(32)
+KEY = bytes(range(32))
+OTHER_KEY = bytes(32)
 NODES = ("n1", "n2", "n3")
 SIZE = UNIT + 8 * SLOT
 
@@ -42,7 +43,8 @@ def block(writer: str, counter: int, version: int = 0) -> Block:
 
 
 def test_each_node_reads_what_every_node_wrote_last(partition):
-    one, two = disk(partition), disk(partition, "n2")
+    one = disk(partition)
+    two = disk(partition, "n2")
     one.exchange(block("n1", 1))
     assert two.exchange(block("n2", 1)) == (block("n1", 1), block("n2", 1))
     assert one.exchange(block("n1", 2)) == (block("n1", 2), block("n2", 1))
@@ -50,7 +52,8 @@ def test_each_node_reads_what_every_node_wrote_last(partition):
 
 
 def test_a_torn_slot_leaves_the_older_one(partition):
-    one, two = disk(partition), disk(partition, "n2")
+    one = disk(partition)
+    two = disk(partition, "n2")
     for counter in (1, 2, 3):
         one.exchange(block("n1", counter))
     raw = bytearray(partition.read_bytes())
@@ -62,11 +65,13 @@ def test_a_torn_slot_leaves_the_older_one(partition):
 
 def test_what_was_acknowledged_is_seen_though_two_writes_pass_during_the_read(partition, monkeypatch):
     """One half of the slots is read before them, the other when the second is under way."""
-    leader, candidate = disk(partition, "n2"), disk(partition)
+    leader = disk(partition, "n2")
+    candidate = disk(partition)
     for version in range(1, 5):
         leader.exchange(block("n2", version, version))
     candidate.exchange(None)
-    pread, pwrite = SlotDisk._pread, SlotDisk._pwrite
+    pread = SlotDisk._pread
+    pwrite = SlotDisk._pwrite
 
     def slowly(self: SlotDisk, size: int, at: int) -> bytes:
         if self is not candidate or (size, at) != (2 * SLOT, self._at("n2", 0)):
@@ -161,7 +166,8 @@ def meanwhile(monkeypatch, when, happens):
 
 def test_a_label_that_is_replaced_during_an_exchange_makes_it_fail(partition, monkeypatch):
     """What others had acknowledged may have been gone when it was read: it must not pass for the life before."""
-    one, two = disk(partition), disk(partition, "n2")
+    one = disk(partition)
+    two = disk(partition, "n2")
     one.exchange(block("n1", 1))
     life = one.life
 
@@ -178,7 +184,8 @@ def test_a_label_that_is_replaced_during_an_exchange_makes_it_fail(partition, mo
 @pytest.mark.parametrize("key", [KEY, OTHER_KEY])
 def test_of_two_nodes_that_label_a_blank_disk_at_once_both_go_by_what_stands_there(partition, monkeypatch, key):
     """n2 has seen it blank and is slower: its label replaces that of n1, whatever n1 has done meanwhile."""
-    one, two = disk(partition), disk(partition, "n2", key=key)
+    one = disk(partition)
+    two = disk(partition, "n2", key=key)
     meanwhile(monkeypatch, "_write_label", lambda: one.exchange(block("n1", 1)))
     two.exchange(block("n2", 1))
     if key == KEY:
@@ -191,7 +198,8 @@ def test_of_two_nodes_that_label_a_blank_disk_at_once_both_go_by_what_stands_the
 
 @pytest.mark.parametrize("key", [KEY, OTHER_KEY])
 def test_a_label_that_is_replaced_before_it_is_read_back_is_not_taken_for_ones_own(partition, monkeypatch, key):
-    one, two = disk(partition), disk(partition, "n2", key=key)
+    one = disk(partition)
+    two = disk(partition, "n2", key=key)
 
     def anew():
         partition.write_bytes(bytes(SIZE))
@@ -256,7 +264,8 @@ def test_a_partition_with_only_the_last_labels_of_a_pool_left_is_refused_and_lef
 
 
 def test_a_label_that_another_node_writes_during_the_look_is_not_taken_for_something_foreign(partition, monkeypatch):
-    one, two = disk(partition), disk(partition, "n2")
+    one = disk(partition)
+    two = disk(partition, "n2")
     meanwhile(monkeypatch, "_must_be_blank", lambda: one.exchange(block("n1", 1)))
     with pytest.raises(DiskFailed, match="several nodes label it at once"):
         two.exchange(block("n2", 1))
@@ -279,7 +288,8 @@ def test_a_slot_of_a_newer_format_is_refused_and_never_overwritten(partition):
 
 
 def test_every_exchange_tells_the_life_of_the_label_and_all_nodes_the_same(partition):
-    one, two = disk(partition), disk(partition, "n2")
+    one = disk(partition)
+    two = disk(partition, "n2")
     one.exchange(block("n1", 1))
     two.exchange(block("n2", 1))
     one.exchange(block("n1", 2))
@@ -295,7 +305,8 @@ def test_a_writer_that_has_forgotten_does_not_make_the_disk_forget(partition):
 def test_an_older_copy_put_back_under_a_running_node_gets_another_life(partition):
     one = disk(partition)
     one.exchange(block("n1", 1))
-    copy, life = partition.read_bytes(), one.life
+    copy = partition.read_bytes()
+    life = one.life
     for counter in range(2, 5):
         one.exchange(block("n1", counter, version=counter))
     partition.write_bytes(copy)
@@ -308,7 +319,8 @@ def test_an_older_copy_put_back_under_a_running_node_gets_another_life(partition
 @pytest.fixture
 def flushes(monkeypatch):
     """How often a disk's cache was flushed."""
-    done, fsync = [], os.fsync
+    done = []
+    fsync = os.fsync
     monkeypatch.setattr(os, "fsync", lambda fd: done.append(fd) or fsync(fd))
     return done
 
@@ -332,7 +344,8 @@ def test_a_disk_that_has_lost_its_power_forgets_pulses_and_keeps_its_life(partit
     one = disk(partition)
     for counter in range(1, 4):
         one.exchange(replace(block("n1", counter), leads=True))
-    copy, life = partition.read_bytes(), one.life
+    copy = partition.read_bytes()
+    life = one.life
     for counter in range(4, 10):
         one.exchange(block("n1", counter))
         pulses = partition.read_bytes()
@@ -371,7 +384,8 @@ def test_a_hundred_groups_that_have_failed_on_all_of_32_nodes_fit_into_a_slot(pa
     ledger = Ledger(9, 1, "d" * 64, {node: Member(f"{seeds.getrandbits(128):032x}", 1, f"{seeds.getrandbits(32):08x}")
                                      for node in nodes})
     for n in range(100):
-        group, entry = Group(f"group{n}", nodes, (Resource("pool", "zpool", (), ()),)), GroupEntry(epoch=32)
+        group = Group(f"group{n}", nodes, (Resource("pool", "zpool", (), ()),))
+        entry = GroupEntry(epoch=32)
         for node in seeds.sample(nodes, len(nodes)):
             said = (f"method of process {seeds.randrange(99999)} on {node} ended with status 1: "
                     f"cannot import 'tank{n}': one or more devices is unavailable")

@@ -186,7 +186,8 @@ def test_a_name_of_what_is_not_there_is_refused(device):
 
 def pool(path, whole: bool, state: int = 0) -> None:
     """A slice that is in pool tank, with or without the rest of its disk."""
-    raw, pairs = bytearray(SIZE), b""
+    raw = bytearray(SIZE)
+    pairs = b""
     zfs(raw)
     for key, number in ((b"state", state), (b"whole_disk", int(whole))):
         pairs += struct.pack(">I", len(key)) + key.ljust(-(-len(key) // 4) * 4, b"\0")

@@ -98,7 +98,8 @@ async def acquainted(*ears: Ear) -> None:
 
 def test_a_body_arrives_once_and_counts_for_every_link(cluster):
     async def scene() -> None:
-        one, two = Ear(cluster, "n1"), Ear(cluster, "n2")
+        one = Ear(cluster, "n1")
+        two = Ear(cluster, "n2")
         with opened(one, two):
             await acquainted(one, two)
             two.forget()
@@ -124,7 +125,8 @@ LARGE = Told("n1:1", True, random.Random(1).randbytes(5000).hex())
 def test_a_large_body_arrives_where_the_network_loses_every_large_datagram(cluster, monkeypatch):
     """Jumbo frames on the hosts and none on the switch, or a filter that drops fragments."""
     async def scene() -> None:
-        one, two = Ear(cluster, "n1"), Ear(cluster, "n2")
+        one = Ear(cluster, "n1")
+        two = Ear(cluster, "n2")
         with opened(one, two):
             await acquainted(one, two)
             two.forget()
@@ -140,7 +142,8 @@ def test_a_large_body_arrives_where_the_network_loses_every_large_datagram(clust
 
 def test_a_body_is_whole_when_each_of_its_parts_has_come_over_any_link(cluster, monkeypatch):
     async def scene() -> None:
-        one, two = Ear(cluster, "n1"), Ear(cluster, "n2")
+        one = Ear(cluster, "n1")
+        two = Ear(cluster, "n2")
         with opened(one, two):
             await acquainted(one, two)
             one.lan.send("n2", LARGE)
@@ -168,7 +171,8 @@ async def ignored(one: Ear, two: Ear, reason: str) -> None:
 
 def test_a_frame_of_another_key_is_counted_and_dropped_and_its_sender_is_told_of_once(cluster):
     async def scene() -> None:
-        one, two = Ear(cluster, "n1"), Ear(cluster, "n2", key=bytes(32))
+        one = Ear(cluster, "n1")
+        two = Ear(cluster, "n2", key=bytes(32))
         with opened(one, two):
             await ignored(one, two, "key")
             assert one.told == two.told == ["WRONG-KEY", "WRONG-KEY"], "once of each address"
@@ -180,7 +184,8 @@ def test_a_frame_of_another_key_is_counted_and_dropped_and_its_sender_is_told_of
 def test_a_node_with_another_timeout_is_as_good_as_dead_and_told_of_once(cluster):
     """It was forgotten when the file was changed: its leases would be longer than the others wait."""
     async def scene() -> None:
-        one, two = Ear(cluster, "n1"), Ear(replace(cluster, timing=Timing(3.0)), "n2")
+        one = Ear(cluster, "n1")
+        two = Ear(replace(cluster, timing=Timing(3.0)), "n2")
         with opened(one, two):
             await ignored(one, two, "unknown")
             assert one.told == two.told == ["WRONG-CLUSTER", "WRONG-CLUSTER"], "once of each address"
@@ -208,7 +213,8 @@ def test_a_node_that_only_one_side_has_is_heard_and_answered_and_greeted_once_bo
     """It has come to the cluster, or gone, and not everybody knows."""
     async def scene() -> None:
         alone = replace(cluster, nodes={"n1": cluster.nodes["n1"]})
-        one, two = Ear(alone, "n1"), Ear(cluster, "n2")
+        one = Ear(alone, "n1")
+        two = Ear(cluster, "n2")
         with opened(one, two):
             two.lan.greet("private")
             two.lan.send("n1", Elected((1, "n2"), 7))
@@ -228,7 +234,8 @@ def test_a_node_that_only_one_side_has_is_heard_and_answered_and_greeted_once_bo
 def test_what_was_recorded_before_a_restart_is_not_let_in_after_it(cluster):
     async def scene() -> None:
         port = cluster.links["private"].port
-        one, two = Ear(cluster, "n1"), Ear(cluster, "n2")
+        one = Ear(cluster, "n1")
+        two = Ear(cluster, "n2")
         with opened(one, two):
             await acquainted(one, two)
             frame = one.lan._frame(two.lan.gate.session, pack_body(Ask("n1:1", "offline", "web")))
@@ -246,7 +253,8 @@ def test_what_was_recorded_before_a_restart_is_not_let_in_after_it(cluster):
 
 def test_a_restarted_node_is_heard_again_at_once(cluster):
     async def scene() -> None:
-        one, two = Ear(cluster, "n1"), Ear(cluster, "n2")
+        one = Ear(cluster, "n1")
+        two = Ear(cluster, "n2")
         with opened(one):
             with opened(two):
                 await acquainted(one, two)
@@ -265,7 +273,9 @@ def test_a_refusal_reaches_the_boot_that_is_meant_and_not_the_rightful_bearer_of
     async def scene() -> None:
         elsewhere = {**cluster.nodes, "n2": NodeSpec("n2", family.seats(9))}
         moved = Cluster("shop", "", elsewhere, cluster.links, {}, cluster.timing)
-        leader, rightful, impostor = Ear(cluster, "n1"), Ear(cluster, "n2"), Ear(moved, "n2", boot=("other", 1))
+        leader = Ear(cluster, "n1")
+        rightful = Ear(cluster, "n2")
+        impostor = Ear(moved, "n2", boot=("other", 1))
         with opened(leader, rightful, impostor):
             await acquainted(leader, rightful)
             while len(leader.lan.gate.known("n2")) < 2:
@@ -295,7 +305,8 @@ def test_an_address_that_is_not_there_is_told_once_and_the_other_link_serves(clu
 
 def test_a_port_that_another_program_has_is_told_with_what_to_do(cluster):
     async def scene() -> None:
-        one, again = Ear(cluster, "n1"), Ear(cluster, "n1")
+        one = Ear(cluster, "n1")
+        again = Ear(cluster, "n1")
         with opened(one, again):
             assert again.told == ["LINK-NO-ADDRESS"] * 2
             assert "Address already in use; 'netstat -an' shows that port in use" in again.texts[0]
@@ -323,7 +334,8 @@ def test_a_frame_over_ipv6_is_taken_and_answered_where_it_came_from():
             far.bind(("::1", 0))
             far.settimeout(5)
             cluster = Cluster("shop", "", nodes, {"six": LanLink("six", "::/64", free_port())}, {}, Timing(1.0))
-            one, two = Ear(cluster, "n1"), Ear(cluster, "n2")
+            one = Ear(cluster, "n1")
+            two = Ear(cluster, "n2")
             with opened(one):
                 hello = seal(two.lan._frame(NO_SESSION, b""), one.lan.ids.own, KEY)
                 far.sendto(hello, ("::1", cluster.links["six"].port))

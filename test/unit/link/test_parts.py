@@ -23,7 +23,8 @@ def numbered(*bodies: bytes) -> List[Tuple[int, bytes]]:
 
 @given(st.lists(larges, min_size=1, max_size=3, unique=True), st.randoms(use_true_random=False))
 def test_parts_make_each_body_whole_once_in_whatever_order_they_come(bodies, chance):
-    parts, sent = Parts(), numbered(*bodies)
+    parts = Parts()
+    sent = numbered(*bodies)
     chance.shuffle(sent)
     whole = [parts.join(seq, part) for seq, part in sent]
     assert sorted(filter(None, whole)) == sorted(bodies)

@@ -29,7 +29,8 @@ def raw_partition(partition, monkeypatch, request):
 
 
 def test_a_raw_device_is_read_and_written_in_whole_sectors_only(raw_partition):
-    one, two = disk(raw_partition), disk(raw_partition, "n2")
+    one = disk(raw_partition)
+    two = disk(raw_partition, "n2")
     for counter in range(1, 7):
         one.exchange(block("n1", counter))
         assert two.exchange(block("n2", counter)) == (block("n1", counter), block("n2", counter))

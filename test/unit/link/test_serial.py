@@ -54,7 +54,9 @@ def test_a_long_datagram_with_a_lost_piece_never_comes_out() -> None:
 
 
 def test_the_newest_of_a_kind_goes_and_short_ones_overtake_a_long_one() -> None:
-    outbox, receiver, came = Outbox(), Receiver(), []
+    outbox = Outbox()
+    receiver = Receiver()
+    came = []
     assert not outbox.put("LedgerIs", bytes(3 * PIECE))
     first = outbox.take()
     assert not outbox.put("Heartbeat", b"old")
@@ -70,7 +72,9 @@ def test_the_newest_of_a_kind_goes_and_short_ones_overtake_a_long_one() -> None:
 
 
 def test_a_message_of_several_datagrams_goes_whole_though_newer_ones_come_meanwhile() -> None:
-    outbox, receiver, came = Outbox(), Receiver(), []
+    outbox = Outbox()
+    receiver = Receiver()
+    came = []
     for number in range(1, 30):
         outbox.put("Write", *[bytes([number, part]) * PIECE for part in range(3)])
         came += receiver.feed(outbox.take())
@@ -137,7 +141,8 @@ def test_a_line_needs_no_package_and_is_raw_and_its_owners_alone(monkeypatch) ->
 
     async def scene() -> None:
         outer, inner = pty.openpty()                        # with echo and line editing, as a login leaves it
-        end, other = End(os.ttyname(inner)), End(os.ttyname(inner))
+        end = End(os.ttyname(inner))
+        other = End(os.ttyname(inner))
         end.line.open()
         other.line.open()
         try:
@@ -206,7 +211,8 @@ def test_a_line_that_nobody_reads_stalls_nothing_and_keeps_the_newest() -> None:
             for number in range(500):
                 end.line.send("Heartbeat", number.to_bytes(2, "big") + bytes(300))
             assert end.unsent["com1: overtaken"] > 400
-            receiver, last = Receiver(), b""
+            receiver = Receiver()
+            last = b""
             readable = asyncio.Event()
             asyncio.get_running_loop().add_reader(outer, readable.set)
             while last[:2] != (499).to_bytes(2, "big"):

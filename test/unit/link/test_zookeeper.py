@@ -66,7 +66,8 @@ def persistent(node: ZooKeeper, one: Block) -> Tuple[Block, ...]:
 
 
 def test_each_node_reads_what_every_node_wrote_last(nodes: Nodes) -> None:
-    one, two = nodes.node(), nodes.node()
+    one = nodes.node()
+    two = nodes.node()
     assert one.exchange(block("n1", 1)) == (block("n1", 1),)
     assert two.exchange(block("n2", 2)) == (replace(block("n1", 1), ledger=None), block("n2", 2))
     assert one.exchange(block("n1", 3)) == (block("n1", 3), replace(block("n2", 2), ledger=None))
@@ -103,7 +104,8 @@ def test_a_leaders_probe_is_one_request(nodes: Nodes, ensemble: Servers) -> None
     one = nodes.node()
     one.exchange(block("n1", 1))
     ensemble.requests()
-    before, quiet = ensemble.requests(), ensemble.requests()
+    before = ensemble.requests()
+    quiet = ensemble.requests()
     for counter in range(100):
         one.exchange(block("n1", counter + 2))
     took = ensemble.requests() - quiet - (quiet - before)
@@ -133,7 +135,9 @@ def test_a_silent_server_is_left_for_another_before_a_lease_ends(nodes: Nodes, e
         one._ensemble._turn = 0
         one.exchange(block("n1", 1))
         silent.open.clear()
-        began, one.within_s = time.monotonic(), 0.2     # only the exchange that must fail has little time
+        # only the exchange that must fail has little time
+        began = time.monotonic()
+        one.within_s = 0.2
         with pytest.raises(HolderFailed):
             one.exchange(block("n1", 2))
         assert time.monotonic() - began < 4.0 and one._ensemble.session is None

@@ -29,7 +29,9 @@ class Servers:
 
     def __init__(self, folder: Path, count: int, address: str = "127.0.0.1", ports: Optional[List[int]] = None,
                  popen: Popen = here) -> None:
-        self.folder, self.address, self.popen = folder, address, popen
+        self.folder = folder
+        self.address = address
+        self.popen = popen
         self.ports = ports or [free_port() for _ in range(3 * count)]
         self.names = tuple(f"{address}:{self.ports[3 * number]}" for number in range(count))
         self.processes: Dict[int, "subprocess.Popen[bytes]"] = {}
@@ -86,7 +88,8 @@ class Relay:
 
     def __init__(self, to: str, tls: Optional[ssl.SSLContext] = None) -> None:
         host, _, port = to.rpartition(":")
-        self.to, self.tls = (host, int(port)), tls
+        self.to = (host, int(port))
+        self.tls = tls
         self.open = threading.Event()
         self.open.set()
         self.listener = socket.create_server(("127.0.0.1", 0))

@@ -244,7 +244,9 @@ class Running:
     """A server that was started just now."""
 
     def __init__(self, real: Real, top: Path) -> None:
-        self.real, self.port, self.top = real, free_port(), top
+        self.real = real
+        self.port = free_port()
+        self.top = top
         argv = real.lay_out(top, self.port)
         with open(top / "said", "wb") as log:
             self.process = subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log,

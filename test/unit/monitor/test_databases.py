@@ -11,7 +11,9 @@ from sundog.words import made
 from unit.ports import free_port
 from unit.talkers import Act, goes_on_for_ever, keeps_silent, says, server
 
-GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+GOOD = Condition.ONLINE
+BAD = Condition.FAILED
+UNSURE = Condition.UNKNOWN
 
 
 def look(type_name: str, port: int, within_s: float = 30.0) -> State:

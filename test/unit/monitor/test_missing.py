@@ -15,7 +15,9 @@ from unit.monitor.test_databases import greets
 from unit.monitor.test_servers import LISTED, pages
 from unit.talkers import answers, page, server
 
-GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+GOOD = Condition.ONLINE
+BAD = Condition.FAILED
+UNSURE = Condition.UNKNOWN
 
 
 def look(type_name, verified=False, **params):
@@ -23,7 +25,8 @@ def look(type_name, verified=False, **params):
 
 
 def assert_missing(look, text, **params):
-    before, after = look(**params), look(verified=True, **params)
+    before = look(**params)
+    after = look(verified=True, **params)
     assert before.condition is UNSURE and text in before.warning, before
     assert after.condition is BAD and text in after.detail, after
 

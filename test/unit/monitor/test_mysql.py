@@ -7,7 +7,8 @@ from unit.monitor.real_servers import SECRET, SERVERS, expired_certificate, mari
 pytestmark = pytest.mark.slow
 
 pymysql = pytest.importorskip("pymysql")
-GOOD, UNSURE = Condition.ONLINE, Condition.UNKNOWN
+GOOD = Condition.ONLINE
+UNSURE = Condition.UNKNOWN
 
 
 def as_root(server):
@@ -40,7 +41,8 @@ def test_an_expired_certificate_rights_locks_and_a_full_server_are_no_failure(st
 
 
 def test_a_replica_that_lags_or_is_disconnected_is_a_warning(start):
-    source, replica = start(with_options("--log-bin=log")), start(with_options("--server-id=2", "--read-only"))
+    source = start(with_options("--log-bin=log"))
+    replica = start(with_options("--server-id=2", "--read-only"))
     assert warns("speaks no TLS")(source.look(certificate="any"))
     with as_root(source) as first, as_root(replica) as second:
         for root in first, second:

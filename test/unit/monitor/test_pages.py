@@ -7,7 +7,9 @@ from sundog.monitor.parts.talk import MOST_BYTES
 from sundog.words import made
 from unit.talkers import answers, page, server
 
-GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+GOOD = Condition.ONLINE
+BAD = Condition.FAILED
+UNSURE = Condition.UNKNOWN
 HINTS = b"HTTP/1.1 103 Early Hints\r\nLink: </shop.css>; rel=preload\r\n\r\n"
 WELCOME = "ようこそ"
 

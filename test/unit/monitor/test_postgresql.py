@@ -22,7 +22,9 @@ from unit.two_nodes import TWO
 native = pytest.importorskip("pg8000.native")
 pytestmark = [pytest.mark.slow,
               pytest.mark.skipif(os.geteuid() != 0 or not Path(POSTGRES).exists(), reason="needs root and PostgreSQL")]
-GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+GOOD = Condition.ONLINE
+BAD = Condition.FAILED
+UNSURE = Condition.UNKNOWN
 
 
 def connected(server):
@@ -85,7 +87,8 @@ def test_a_mistake_in_the_monitor_is_named_and_never_bad(look, changed, named):
 
 
 def test_the_reserved_connection_serves_when_none_is_free_until_its_group_stops(look, sql, driver, entered_zone):
-    user, reserves = f"only_{driver}", Reserves()
+    user = f"only_{driver}"
+    reserves = Reserves()
     sql(f"create user {user} password '{SECRET}' connection limit 1")
     asked = {"user": user, "level": "read", "zone": entered_zone}
     reserves.follow({"db": {"epoch": 1}})
@@ -201,7 +204,8 @@ def test_odbc_finds_a_named_source_and_the_lag_by_a_query(server, tmp_path):
 
 def test_the_task_in_the_manual_works_as_typed(server, sql, tmp_path, monkeypatch, capsys):
     task = (Path(__file__).parents[3] / "docs/tasks.md").read_text().partition("## Monitor a database")[2]
-    command, monitor = re.search(r"sundog (.*?) +#", task)[1], re.search(r"`(sql: .*?)`", task)[1]
+    command = re.search(r"sundog (.*?) +#", task)[1]
+    monitor = re.search(r"`(sql: .*?)`", task)[1]
     sql(f"create user monitor password '{SECRET}'")
     sql("create database shop owner monitor")
     password_file = server.params({"password_file": SECRET})["password_file"]

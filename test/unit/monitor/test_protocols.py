@@ -16,7 +16,9 @@ from sundog.words import made
 from unit.ports import free_port
 from unit.talkers import Act, goes_on_for_ever, hangs_up, keeps_silent, says, server
 
-GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+GOOD = Condition.ONLINE
+BAD = Condition.FAILED
+UNSURE = Condition.UNKNOWN
 LINES = ("smtp", "ftp", "pop3", "imap")
 
 
@@ -184,7 +186,8 @@ def name_server(flags: bytes, records: bytes, count: int, loses: int = 0, port: 
     return line
 
 
-ALIAS, ADDRESS = b"\xc0\x0c\0\5\0\1\0\0\0\1\0\2\xc0\x0c", b"\3www\xc0\x0c\0\1\0\1\0\0\0\1\0\4\x0a\0\0\x50"
+ALIAS = b"\xc0\x0c\0\5\0\1\0\0\0\1\0\2\xc0\x0c"
+ADDRESS = b"\3www\xc0\x0c\0\1\0\1\0\0\0\1\0\4\x0a\0\0\x50"
 
 
 @pytest.mark.parametrize(("flags", "records", "count", "condition", "said"), [

@@ -8,7 +8,9 @@ from sundog.kinds import Condition
 from unit.monitor.real_servers import SERVERS, private_network
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(os.geteuid() != 0, reason="the servers are started by root")]
-GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+GOOD = Condition.ONLINE
+BAD = Condition.FAILED
+UNSURE = Condition.UNKNOWN
 
 
 def warns(found, condition, text):

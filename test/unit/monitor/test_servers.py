@@ -25,7 +25,9 @@ from unit.ports import free_port
 from unit.talkers import goes_on_for_ever, hangs_up, keeps_silent, page, server
 from unit.two_nodes import TWO
 
-GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+GOOD = Condition.ONLINE
+BAD = Condition.FAILED
+UNSURE = Condition.UNKNOWN
 
 
 @pytest.fixture

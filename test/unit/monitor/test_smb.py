@@ -13,7 +13,9 @@ from unit.monitor.real_servers import SERVERS, smbd
 from unit.talkers import hangs_up, server
 
 pytestmark = pytest.mark.slow
-GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+GOOD = Condition.ONLINE
+BAD = Condition.FAILED
+UNSURE = Condition.UNKNOWN
 
 
 def samba(*options):

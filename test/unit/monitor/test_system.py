@@ -11,7 +11,9 @@ from sundog.solaris.run import Done
 from sundog.words import made
 from unit.talkers import Act, goes_on_for_ever, says, server
 
-GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+GOOD = Condition.ONLINE
+BAD = Condition.FAILED
+UNSURE = Condition.UNKNOWN
 
 
 def look(type_name: str, zone: str = "", within_s: float = 10.0, **params: str) -> State:

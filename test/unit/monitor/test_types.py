@@ -25,7 +25,9 @@ from unit.talkers import (
 )
 
 CHUNKED = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nWel\r\n4\r\ncome\r\n0\r\n\r\n"
-GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+GOOD = Condition.ONLINE
+BAD = Condition.FAILED
+UNSURE = Condition.UNKNOWN
 
 
 def look(type_name: str, port: int, within_s: float = 10.0, again: bool = False, **params: str) -> State:

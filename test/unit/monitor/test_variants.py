@@ -19,7 +19,9 @@ from unit.monitor.real_servers import SERVERS, private_network
 from unit.talkers import page, says, server
 from unit.two_nodes import TWO
 
-GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+GOOD = Condition.ONLINE
+BAD = Condition.FAILED
+UNSURE = Condition.UNKNOWN
 as_root = pytest.mark.skipif(os.geteuid() != 0, reason="a network namespace needs root")
 
 

@@ -13,7 +13,9 @@ from sundog.words import made
 from unit.ports import free_port
 from unit.talkers import Act, answers, hangs_up, keeps_silent, page, server
 
-GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+GOOD = Condition.ONLINE
+BAD = Condition.FAILED
+UNSURE = Condition.UNKNOWN
 
 
 @pytest.fixture(autouse=True)

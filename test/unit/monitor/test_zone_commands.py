@@ -13,7 +13,9 @@ from sundog.monitor import ask
 from sundog.monitor.parts import inside
 from sundog.words import made
 
-GOOD, BAD, UNSURE = Condition.ONLINE, Condition.FAILED, Condition.UNKNOWN
+GOOD = Condition.ONLINE
+BAD = Condition.FAILED
+UNSURE = Condition.UNKNOWN
 #: Every process in the zone inherits the FIFO, which so ends with the last of them.
 ZLOGIN = """#!{python} -IS
 import os, sys
@@ -27,7 +29,8 @@ Wait = Callable[[], object]
 @pytest.fixture
 def until_empty(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Wait]:
     """Waits until nothing runs in the zone."""
-    fifo, zlogin = tmp_path / "alive", tmp_path / "zlogin"
+    fifo = tmp_path / "alive"
+    zlogin = tmp_path / "zlogin"
     os.mkfifo(fifo)
     zlogin.write_text(ZLOGIN.format(python=sys.executable, fifo=fifo))
     zlogin.chmod(0o755)

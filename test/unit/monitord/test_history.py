@@ -10,7 +10,9 @@ from sundog.monitord.judge import BAD, GOOD, SECOND, UNSURE, Look
 from sundog.monitord.watch import Watch
 
 NOW = 20000 * DAY_S
-WELL, REFUSED, HUNG = (GOOD, 0.1), (BAD, 0.1), (GOOD, 1e6)
+WELL = (GOOD, 0.1)
+REFUSED = (BAD, 0.1)
+HUNG = (GOOD, 1e6)
 
 
 def store(folder, *samples):
@@ -51,7 +53,9 @@ def test_a_store_that_cannot_be_written_is_told_once(tmp_path):
 
 def live(server, within_s=5.0, tries=2):
     """The real Watch asks a server that answers so, and is restarted when it is ill: the Watch, and when that was."""
-    watch, now, failed = Watch(), 0.0, []
+    watch = Watch()
+    now = 0.0
+    failed = []
     monitor = {"type": "tcp", "params": {}, "every_s": 60, "within_s": within_s, "needs": [], "tries": tries,
                "start_wait_s": 100}
     for answer, took_s in server:

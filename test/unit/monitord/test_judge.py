@@ -27,7 +27,8 @@ quick = settings(max_examples=150, deadline=None)
 
 def course(looks: List[Look]) -> List[Tuple[str, Look, Judgement]]:
     """How each look is made, what it finds and what is thought then, as the monitor goes about it."""
-    found, now = [], Judgement()
+    found = []
+    now = Judgement()
     for look in looks:
         how = now.then or PROBE
         now = judged(now, how, look)

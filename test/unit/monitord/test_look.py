@@ -22,7 +22,9 @@ class Commands:
     """Answers all with one text after a while, and counts."""
 
     def __init__(self, out: str = "", timed_out: bool = False) -> None:
-        self.out, self.timed_out, self.asked = out, timed_out, 0
+        self.out = out
+        self.timed_out = timed_out
+        self.asked = 0
         self.limits: List[float] = []
 
     def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Any = None) -> Done:
@@ -38,7 +40,8 @@ def order(type_name: str = "zpool", how: str = PROBE, within_s: float = 30.0, **
 
 def test_all_who_ask_the_same_in_a_round_cost_one_command() -> None:
     commands = Commands()
-    answers, began_at = Answers(commands), time.monotonic()
+    answers = Answers(commands)
+    began_at = time.monotonic()
     asking = [threading.Thread(target=answers.ask, args=(["/usr/sbin/ipadm"], began_at, 30.0, None)) for _ in range(50)]
     for one in asking:
         one.start()
@@ -89,7 +92,8 @@ def test_what_the_next_host_needs_is_kept_after_good_looks_and_spoils_none(monke
 
 def test_a_pool_that_hangs_holds_one_process_and_no_look_at_its_share(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(nfs_share, "probe", lambda host, p: State(Condition.ONLINE))
-    begun, back = threading.Event(), threading.Event()
+    begun = threading.Event()
+    back = threading.Event()
     limits: List[float] = []
 
     def hangs(argv: Sequence[str], *, timeout_s: float, input: Any = None) -> Done:
@@ -97,7 +101,8 @@ def test_a_pool_that_hangs_holds_one_process_and_no_look_at_its_share(monkeypatc
         begun.set()
         assert back.wait(60)
         return Done(tuple(argv), 1, "", "No space left on device", False, 0.0)
-    keeping, share = Keeping(hangs), order("nfs-share", path="/shop")
+    keeping = Keeping(hangs)
+    share = order("nfs-share", path="/shop")
     looked = look(Answers(hangs), share)
     assert looked.look.answer == GOOD and not limits
     first = threading.Thread(target=keeping.after, args=(share, looked))

@@ -20,7 +20,9 @@ def told(world, name):
 
 
 def test_a_question_is_verified_by_its_own_good_result_or_by_the_coordinator():
-    new, served, failed_over = World(page=page()), World(page=page()), World(page=page())
+    new = World(page=page())
+    served = World(page=page())
+    failed_over = World(page=page())
     served.pass_s(10)
     failed_over.watch.verified = {"key"}
     assert [next_order(world).verified for world in (new, served, failed_over)] == [False, True, True]
@@ -47,7 +49,8 @@ def test_escape_sequences_and_endless_text_end_here_and_the_remedy_stays():
     world.answers["db"] = Look(BAD, "\x1b]0;title\x07\x1b[31mrefused\x1b[0m\r\n" + "again " * 1_000_000,
                                warning="replica " * 200 + "is behind; see its log")
     world.pass_s(20)
-    said, warning = told(world, "db")["said"], told(world, "db")["warning"]
+    said = told(world, "db")["said"]
+    warning = told(world, "db")["warning"]
     assert said.startswith("refused again") and len(said) <= LONGEST_TEXT
     assert {word.rstrip(".") for word in said.split()} <= {"refused", "again", ""}
     assert warning.endswith("is behind; see its log") and len(warning) <= LONGEST_TEXT

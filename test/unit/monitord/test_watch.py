@@ -18,8 +18,10 @@ class World:
     """`answers`: by resource, what a look finds now; None: it does not come back."""
 
     def __init__(self, **resources: Dict[str, Any]) -> None:
-        self.watch, self.now = Watch(), 1000.0
-        self.resources, self.answers = resources, dict.fromkeys(resources, WELL)
+        self.watch = Watch()
+        self.now = 1000.0
+        self.resources = resources
+        self.answers = dict.fromkeys(resources, WELL)
         self.seconds: Dict[str, Look] = {}
         self.looks: List[Tuple[float, str, str]] = []
         self.told: List[Tuple[str, str, str]] = []
@@ -168,7 +170,8 @@ def test_a_server_that_is_started_again_has_twice_the_time_that_it_took_before_o
     for params, found in (({}, BAD), ({"timeout": "1m"}, UNSURE)):
         world = World(db=resource("exec", every_s=2.0, params=params))
         world.pass_s(5)
-        world.run, world.answers["db"] = 2, Look(BAD, "refused", settles_s=60.0)
+        world.run = 2
+        world.answers["db"] = Look(BAD, "refused", settles_s=60.0)
         world.line()
         world.pass_s(4)
         assert world.last("db")[0] == UNSURE
@@ -318,7 +321,8 @@ def test_the_first_answer_after_a_start_does_not_wait_for_the_monitors_turn() ->
 @pytest.mark.parametrize("look", [Look(BAD, "refused"), Look(UNSURE, "no answer in time")])
 def test_a_new_monitor_that_is_never_good_says_that_it_counts_from_the_next_start(look: Look) -> None:
     world = World(data=resource())
-    world.resources["page"], world.answers["page"] = resource("tcp", start_wait_s=1.0), look
+    world.resources["page"] = resource("tcp", start_wait_s=1.0)
+    world.answers["page"] = look
     world.seconds["page"] = Look(BAD, look.said)
     world.line()
     world.pass_s(100)

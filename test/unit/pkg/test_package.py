@@ -67,7 +67,8 @@ def test_of_a_wheel_the_python_files_and_the_licence_are_carried(build: Dict[str
         for name in ("thing/__init__.py", "thing/fast.so", "thing/tests/test_it.py", "_yaml/__init__.py",
                      "thing-1.0.dist-info/METADATA", "thing-1.0.dist-info/licenses/LICENSE"):
             made.writestr(name, name)
-    layout, path = build["layout"], "usr/lib/sundog/lib/thing/__init__.py"
+    layout = build["layout"]
+    path = "usr/lib/sundog/lib/thing/__init__.py"
     lines = [build["pkgfmt"].line(action) for action in layout.write(list(layout.from_wheel(wheel)), tmp_path)]
     assert lines == [f"file {path} \\\n    path={path} owner=root group=bin mode=0444",
                      "license licences/thing license=thing"]

@@ -206,7 +206,8 @@ def test_on_ipmp_an_active_member_asks_who_answers_and_the_other_members_do_not_
         def __init__(self, interface: str, kind: int) -> None:
             if interface in ("ipmp0", "net3"):
                 raise OSError("no such link")
-            self.interface, self.mac = interface, bytes([int(interface[-1])] * 6)
+            self.interface = interface
+            self.mac = bytes([int(interface[-1])] * 6)
             self.heard = [(bytes([one] * 6), bytes(14) + socket.inet_aton("10.0.0.100")) for one in (0, 2, *others)]
 
         def send(self, to: bytes, message: bytes) -> None:

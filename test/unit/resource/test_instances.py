@@ -123,7 +123,8 @@ def test_what_is_written_for_an_instance_makes_the_same_parameters_again() -> No
 
 
 def test_only_properties_that_differ_are_written() -> None:
-    there, before = {DATA, ZONE, APP, GROUP}, cluster().groups
+    there = {DATA, ZONE, APP, GROUP}
+    before = cluster().groups
     assert batch(cluster(start="/bin/new"), there, before).splitlines() == [
         f"select {APP}", 'setprop sundog/start = astring: "/bin/new"', "refresh"]
     assert section(batch(cluster(), there - {APP}, before), APP) == section(batch(cluster(), set()), APP)

@@ -93,7 +93,10 @@ class Ipadm:
         self.dies = True
 
     def __call__(self, argv: Sequence[str], **_: Any) -> Done:
-        verb, name, out, err = argv[1], argv[-1], "", ""
+        verb = argv[1]
+        name = argv[-1]
+        out = ""
+        err = ""
         if argv[0].endswith("ipmpstat"):
             return Done(tuple(argv), 1, "", "no IPMP", False, 0.0)
         if verb == "show-addr":
@@ -105,13 +108,15 @@ class Ipadm:
             err = "ipadm: Could not create address: Address object already exists\n"
         else:
             self.objects[name] = None if self.dies else argv[argv.index("-a") + 1]
-            killed, self.dies = self.dies, False
+            killed = self.dies
+            self.dies = False
             return Done(tuple(argv), -9 if killed else 0, "", "", killed, 30.0)
         return Done(tuple(argv), 1 if err else 0, out, err, False, 0.0)
 
 
 def test_an_address_starts_again_after_ipadm_was_killed() -> None:
-    host, address = Host(Ipadm()), floating_ip.Params(Cidr("10.0.0.100/24"))
+    host = Host(Ipadm())
+    address = floating_ip.Params(Cidr("10.0.0.100/24"))
     with pytest.raises(CommandFailed):
         floating_ip.start(host, address, PERMIT)
     floating_ip.start(host, address, PERMIT)

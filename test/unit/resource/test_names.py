@@ -18,7 +18,8 @@ from unit.scripted import host
 PERMIT = Permit(4, False, "first start")
 NOTHING = (0, "", "")
 NIC = vnic.Params(vnic.VnicName("shop0"), Interface("net0"), vnic.Mac("2:8:20:1:2:3"), vnic.Vlan("12"))
-BARE, MADE = "net0:phys:up:\n", "net0:phys:up:\nshop0:vnic:up:net0\n"
+BARE = "net0:phys:up:\n"
+MADE = "net0:phys:up:\nshop0:vnic:up:net0\n"
 
 
 def test_a_vnic_is_made_for_a_while_only() -> None:
@@ -124,7 +125,8 @@ class NameServer:
 
     def __init__(self) -> None:
         self.addresses: List[str] = []
-        self.code, self.flags = 0, 0x8400
+        self.code = 0
+        self.flags = 0x8400
         self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.socket.bind(("127.0.0.1", 0))
         threading.Thread(target=self.serve, daemon=True).start()
@@ -155,9 +157,11 @@ def test_a_name_is_what_its_own_server_says(names: NameServer) -> None:
     here, _ = host()
     for addresses, code, condition in (([], 3, Condition.OFFLINE), (["10.0.0.7"], 0, Condition.ONLINE),
                                        (["10.0.0.9", "10.0.0.7"], 0, Condition.OFFLINE), ([], 2, Condition.UNKNOWN)):
-        names.addresses, names.code = addresses, code
+        names.addresses = addresses
+        names.code = code
         assert hostname.probe(here, SHOP).condition is condition
-    names.addresses, names.code = ["127.0.0.1"], 0
+    names.addresses = ["127.0.0.1"]
+    names.code = 0
     assert hostname.probe(here, SHOP._replace(address=None)).condition is Condition.ONLINE
 
 

@@ -57,7 +57,8 @@ def test_a_volume_of_the_groups_own_target_holds_up_no_move(monkeypatch: pytest.
         "svcprop -f -p sundog/pool": (0, f"{OURS}zpool:web,data/:properties/sundog/pool astring tank\n", ""),
         "svcprop -f -p sundog/volumes":
             (0, f"{OURS}iscsi-target:web,disks/:properties/sundog/volumes astring tank/a,tank/b,\n", "")})
-    pool, by_hand = zpool.Params(PoolName("tank")), "tank/c is served as logical unit 6c, until stmfadm delete-lu -k 6c"
+    pool = zpool.Params(PoolName("tank"))
+    by_hand = "tank/c is served as logical unit 6c, until stmfadm delete-lu -k 6c"
     assert zpool.holders(here, pool) == [by_hand] and system.served_volumes(here) == by_hand
     assert len(zpool.holders(here, pool, everybody=True)) == 3
 
@@ -103,7 +104,8 @@ def test_a_standby_needs_no_link_that_the_group_makes(file: Path, link: str, unf
 def test_a_zone_with_its_own_stack_needs_no_address_of_the_standby(file: Path, text: str, release: str, zones: str,
                                                                    fits: bool) -> None:
     file.write_text(text)
-    cluster, this = read(IP, "set ip-type=exclusive").cluster, ThisHost()
+    cluster = read(IP, "set ip-type=exclusive").cluster
+    this = ThisHost()
     this._looks = standby(release, zones)
     assert (not problems_of(this._looks, cluster.groups["web"])) is fits
     assert (not this.cut_off(cluster, "n2", ())) is fits
@@ -141,7 +143,8 @@ def test_a_former_owner_follows_the_administrators_in_the_zones_file(file: Path,
         Path(zone.CONFIGURED, "web1").write_text(before)
     this = ThisHost()
     this._looks = standby(zones=f"-:web1:{state}:/tank/web1::ipkg:excl\n")
-    cluster, asked = read("", "").cluster, this._looks.run.asked
+    cluster = read("", "").cluster
+    asked = this._looks.run.asked
     with zone.turn("web1", wait=True):                  # as a start does
         this.unfit(cluster, "n2", ())
     this.unfit(cluster, "n2", ("web",))

@@ -80,7 +80,8 @@ def test_a_type_that_cannot_be_loaded_hurts_only_the_configurations_that_name_it
         tmp_path: Path, monkeypatch: pytest.MonkeyPatch, package: Any, use: str, text: str, said: str) -> None:
     (tmp_path / "own.py").write_text(text)
     monkeypatch.setattr(package, "__path__", [*package.__path__, str(tmp_path)])
-    site, types = SITE.replace("own, port: 80", "zpool, pool: tank"), resource.parameters()
+    site = SITE.replace("own, port: 80", "zpool, pool: tank")
+    types = resource.parameters()
     try:
         assert "web" in parse(site, name="x", types=types, files={}).groups
         assert resource.RESOURCES.having("pool") == ("zpool",)

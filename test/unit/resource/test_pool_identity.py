@@ -17,7 +17,8 @@ from sundog.solaris.storage import zpool as command
 from unit.scripted import Script, host
 
 POOL = zpool.Params(PoolName("tank"))
-OURS, OLD = "7696109849094162648", "7252983165586887687"
+OURS = "7696109849094162648"
+OLD = "7252983165586887687"
 KNOWN = {"pool tank": OURS}
 PERMIT = Permit(4, False, "first start", KNOWN)
 AWAY = (0, "no pools available\n", "")

@@ -11,7 +11,8 @@ from sundog.resource.parts import mounts, poolkeys
 from sundog.solaris.run import CommandFailed
 from unit.scripted import host
 
-POOL, PERMIT = zpool.Params(PoolName("tank")), Permit(4, False, "first start")
+POOL = zpool.Params(PoolName("tank"))
+PERMIT = Permit(4, False, "first start")
 NOTHING = (0, "", "")
 #: As zfs_main.c and zfs_prop.c have them: the key of a child is its root's.
 LOCKED = ("tank\tnone\tnone\ntank/db\tunavailable\t{}\ntank/db/log\tunavailable\tnone\n"

@@ -15,9 +15,12 @@ from sundog.solaris.storage import label_reader, pooldisks, poolstatus
 from sundog.solaris.storage import zpool as command
 from unit.resource.disk_labels import POOL_GUID, host, status, write_label
 
-A, B, C = 10 ** 19 + 1, 10 ** 19 + 2, 10 ** 19 + 3
+A = 10 ** 19 + 1
+B = 10 ** 19 + 2
+C = 10 ** 19 + 3
 POOL = zpool.Params(PoolName("tank"))
-NOTHING, AWAY = (0, "", ""), (0, "no pools available\n", "")
+NOTHING = (0, "", "")
+AWAY = (0, "no pools available\n", "")
 BOTH = status("c0t1d0 ONLINE 0", "c0t2d0 ONLINE 0")
 ONLY_B = status(f"{A} UNAVAIL 0", "c0t2d0 ONLINE 0")
 

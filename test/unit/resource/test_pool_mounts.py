@@ -11,8 +11,11 @@ from sundog.solaris.storage import pooldisks, shares, zfs
 from sundog.solaris.storage.zpool import PoolSuspended
 from unit.scripted import host
 
-POOL, PERMIT = zpool.Params(PoolName("tank")), Permit(4, False, "first start")
-NOTHING, HERE, AWAY = (0, "", ""), (0, "tank\tONLINE\t1\n", ""), (0, "no pools available\n", "")
+POOL = zpool.Params(PoolName("tank"))
+PERMIT = Permit(4, False, "first start")
+NOTHING = (0, "", "")
+HERE = (0, "tank\tONLINE\t1\n", "")
+AWAY = (0, "no pools available\n", "")
 SYSTEMS = "zfs list -H -r -t filesystem -o name,mounted,canmount,zoned,mountpoint"
 SHARES = f"zfs list -H -r -t filesystem -o {zfs.SHARED}"
 

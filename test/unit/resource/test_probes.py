@@ -17,7 +17,10 @@ from sundog.solaris.storage import pooldisks
 from unit.scripted import contract, host
 
 NOTHING = (0, "", "")
-GOOD, OFF, ILL, UNSURE = Condition.ONLINE, Condition.OFFLINE, Condition.FAILED, Condition.UNKNOWN
+GOOD = Condition.ONLINE
+OFF = Condition.OFFLINE
+ILL = Condition.FAILED
+UNSURE = Condition.UNKNOWN
 
 # ---- pools
 
@@ -135,7 +138,8 @@ def test_an_address_without_a_network_goes_where_the_host_has_one_for_it(wanted:
     assert floating_ip.interface_for(given, floating_ip.ipadm.addresses(here.run)) == "net0"
 
 
-MINE, OTHER = bytes(range(6)), b"\0\1\2\3\4\5"[::-1]
+MINE = bytes(range(6))
+OTHER = b"\0\1\2\3\4\5"[::-1]
 
 
 class Line:
@@ -240,7 +244,8 @@ class Library:
                 if not self.left:
                     return 10006
                 mac, message = self.left.pop()
-                given[1][:6], given[3][:len(message)] = mac, message
+                given[1][:6] = mac
+                given[3][:len(message)] = message
                 for place, size in ((given[2], 6), (given[4], len(message))):
                     ctypes.cast(place, ctypes.POINTER(ctypes.c_size_t))[0] = size
             return 10000
@@ -302,7 +307,8 @@ def test_a_zone_that_zoneadm_does_not_tell_of_is_asked_itself(tmp_path: Path, mo
 
 # ---- services and commands
 
-HTTP, DB = "svc:/network/http:apache24", "svc:/application/db:default"
+HTTP = "svc:/network/http:apache24"
+DB = "svc:/application/db:default"
 SERVICE = service.Params(Fmri(HTTP))
 NAMED = (0, f"svc:/system/sundog/resource/service:a,db/:properties/sundog/fmri astring {DB}\n", "")
 
@@ -329,7 +335,8 @@ def test_a_service_whose_processes_are_all_stopped_hangs() -> None:
 
 
 def test_commands_without_a_probe_are_watched_by_their_processes() -> None:
-    app, fmri = exec_.Params(Command("/shop/bin/run &")), "svc:/system/sundog/resource/exec:web,app"
+    app = exec_.Params(Command("/shop/bin/run &"))
+    fmri = "svc:/system/sundog/resource/exec:web,app"
     here, script = host(ctstat=(0, contract(7, fmri, 41), ""), ps=(0, " 41 S\n", ""))
     assert exec_.probe(here, app).condition is UNSURE
     here.fmri = fmri

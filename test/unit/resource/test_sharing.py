@@ -20,14 +20,16 @@ from unit.scripted import Script, host
 
 PERMIT = Permit(4, False, "first start")
 NOTHING = (0, "", "")
-NFS, SMB = nfs_share.SERVER, smb_share.SERVER
+NFS = nfs_share.SERVER
+SMB = smb_share.SERVER
 
 
 class Server:
     """A host with sharetab(5), whose NFS and SMB services follow svcadm, and a real shell."""
 
     def __init__(self, table: Path, online: Sequence[str] = ()) -> None:
-        self.table, self.online = table, set(online)
+        self.table = table
+        self.online = set(online)
         self.asked: List[str] = []
         self.smb_listed = "{}"
         self.paths = ""
@@ -35,7 +37,8 @@ class Server:
         self.ignores = False            # share(8) does nothing, as for a group of sharemgr that is disabled
 
     def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Any = None) -> Done:
-        name, words = os.path.basename(argv[0]), list(argv[1:])
+        name = os.path.basename(argv[0])
+        words = list(argv[1:])
         if name == "sh":
             done = subprocess.run(["/bin/sh", *words], capture_output=True, text=True, check=False)
             return Done(tuple(argv), done.returncode, done.stdout, done.stderr, False, 0.0)
@@ -145,7 +148,8 @@ def test_a_share_that_comes_has_the_server_alone_and_makes_no_other_ill(server: 
     (tmp_path / "shop/.nfs-clients/10.0.0.7-1").touch()
     server.table.write_text("/other\t-\tnfs\tro\n")
     server.online.add(NFS)
-    p, seen = nfs_share.Params(SharedFolder(f"{tmp_path}/shop")), set()
+    p = nfs_share.Params(SharedFolder(f"{tmp_path}/shop"))
+    seen = set()
 
     def watched(argv: Sequence[str], **more: Any) -> Done:
         assert nfs_share.changing()
@@ -438,7 +442,8 @@ def test_what_lies_on_another_resource_has_to_need_it(base: str, upper: str) -> 
 
 
 OTHER_GROUP = "}}, other: {nodes: [n1, n2], resources: {"
-NFS_U, SMB_UV = "a: {type: nfs-share, path: /u}", "b: {type: smb-share, path: /u/v, name: v"
+NFS_U = "a: {type: nfs-share, path: /u}"
+SMB_UV = "b: {type: smb-share, path: /u/v, name: v"
 
 
 @pytest.mark.parametrize(("resources", "remedy"), [

@@ -19,7 +19,8 @@ from unit.scripted import Script, host
 
 ZONE = zone.Params(ZoneName("web1"), ZoneFile("web1.cfg"))
 NOTHING = (0, "", "")
-ORDERLY, FORCED = Permit(4, False, "first start"), Permit(5, True, "n1 is off")
+ORDERLY = Permit(4, False, "first start")
+FORCED = Permit(5, True, "n1 is off")
 SAME = "attach -x attach-last-booted-zbe -x deny-zbe-clone"
 
 

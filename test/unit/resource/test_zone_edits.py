@@ -14,15 +14,21 @@ from sundog.solaris.run import Done
 from sundog.solaris.zone import zones
 
 ZONE = zone.Params(ZoneName("web1"), ZoneFile("web1.cfg"))
-FILE, MORE = "create -b\n", "set limitpriv=default\n"
+FILE = "create -b\n"
+MORE = "set limitpriv=default\n"
 
 
 class Owner:
     """A host with one zone, whose brand writes `at_boot` into its configuration."""
 
     def __init__(self, folder: Path) -> None:
-        self.folder, self.state, self.at_boot, self.exports, self.broken = folder, "", "", 0, False
-        self.text, self.saved = "", 0
+        self.folder = folder
+        self.state = ""
+        self.at_boot = ""
+        self.exports = 0
+        self.broken = False
+        self.text = ""
+        self.saved = 0
 
     def save(self, text: str) -> None:
         self.text, self.saved = text, self.saved + 1

@@ -19,8 +19,10 @@ from unit.two_nodes import TWO
 
 ZONE = zone.Params(ZoneName("web1"), ZoneFile("web1.cfg"))
 PERMIT = Permit(4, False, "first start")
-NOTHING, USAGE = (0, "", ""), (2, "", "svcs: illegal option -- z\nUsage: svcs [-aHpv]\n")
-OMNIOS, SOLARIS = (0, "omnios-r151054-1a\n", ""), (0, "11.4.42.111.0\n", "")
+NOTHING = (0, "", "")
+USAGE = (2, "", "svcs: illegal option -- z\nUsage: svcs [-aHpv]\n")
+OMNIOS = (0, "omnios-r151054-1a\n", "")
+SOLARIS = (0, "11.4.42.111.0\n", "")
 ROOT = "rpool/ROOT/be - / zfs - no rw\n"
 ON_DEMAND = "create -t sparse\nadd net; set physical=web0; set global-nic=net0; end\n"
 

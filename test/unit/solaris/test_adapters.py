@@ -12,7 +12,8 @@ from sundog.solaris.storage import mnttab, zfs, zpool
 from sundog.solaris.zone import zones
 from unit.scripted import Answer, Script, host
 
-A, B = "svc:/system/sundog/group:a", "svc:/system/sundog/group:b"
+A = "svc:/system/sundog/group:a"
+B = "svc:/system/sundog/group:b"
 
 
 def test_backslashes_keep_separators_inside_a_field() -> None:

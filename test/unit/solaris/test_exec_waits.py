@@ -59,18 +59,21 @@ def test_a_command_in_a_thread_holds_up_no_other_thread(tmp_path: Path) -> None:
     with hanging(tmp_path) as program:
         thread = threading.Thread(target=lambda: done.append(run([program], timeout_s=10)))
         thread.start()
-        longest_s, before = 0.0, time.monotonic()
+        longest_s = 0.0
+        before = time.monotonic()
         while thread.is_alive():
             time.sleep(0.01)
             now = time.monotonic()
-            longest_s, before = max(longest_s, now - before), now
+            longest_s = max(longest_s, now - before)
+            before = now
     assert done[0].ok and longest_s < HANGS_S / 2
 
 
 def test_a_command_is_started_alike_with_and_without_threads() -> None:
     """Its input, output, environment, group, signals, and what is said of one that is not there."""
     shell = ["/bin/sh", "-c", "cat; echo err >&2; env | grep -c .; ps -o pgid= -p $$ | tr -d ' '; echo $$; exit 3"]
-    alone, beside = run(shell, timeout_s=10, input="x\n"), []
+    alone = run(shell, timeout_s=10, input="x\n")
+    beside = []
     thread = threading.Thread(target=lambda: beside.append(run(shell, timeout_s=10, input="x\n")))
     thread.start()
     thread.join()

@@ -101,7 +101,8 @@ def test_a_host_without_processes_or_descriptors_says_so(monkeypatch: pytest.Mon
         return made[-1]
 
     made: Any = []
-    pipe, before = os.pipe, len(os.listdir("/proc/self/fd"))
+    pipe = os.pipe
+    before = len(os.listdir("/proc/self/fd"))
     with monkeypatch.context() as patch:
         patch.setattr("sundog.solaris.run.spawn", full)
         with pytest.raises(CommandNotRun, match="/bin/true cannot be run: Resource temporarily unavailable; .*swap -s"):

@@ -172,7 +172,8 @@ def test_a_command_whose_spawner_dies_finishes_and_does_not_count_as_success(hel
 
 
 def test_a_spawner_without_descriptors_refuses_and_recovers(helper: Spawner) -> None:
-    first, limits = helper.pid, resource.prlimit(helper.pid, resource.RLIMIT_NOFILE)
+    first = helper.pid
+    limits = resource.prlimit(helper.pid, resource.RLIMIT_NOFILE)
     resource.prlimit(first, resource.RLIMIT_NOFILE, (7, limits[1]))
     with pytest.raises(CommandNotRun, match="takes no requests"):
         sh("true")

@@ -30,7 +30,8 @@ class Asked:
         image.write_bytes(b"0123" * 1024)
         self.disk = server.Disk(str(image))
         self.server = server.Server.__new__(server.Server)
-        self.server.disks, self.server.waiting = {"c0t1d0s0": self.disk}, []
+        self.server.disks = {"c0t1d0s0": self.disk}
+        self.server.waiting = []
         self.said: "list[tuple[int, bytes, int]]" = []
 
     def answer(self, request: wire.Request, body: bytes = b"", error: int = 0) -> None:

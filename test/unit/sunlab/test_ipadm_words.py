@@ -13,8 +13,10 @@ from sunlab.net.addresses import free_name, read_address
 from sunlab.net.columns import Refused, Usage
 from sunlab.net.netlink import IFF_RUNNING, IFF_UP, Link
 
-OURS, THEIRS = b"\x02\0\0\0\0\1", b"\x02\0\0\0\0\2"
-FOUR, SIX = socket.inet_aton("10.0.0.9"), socket.inet_pton(socket.AF_INET6, "fd00::9")
+OURS = b"\x02\0\0\0\0\1"
+THEIRS = b"\x02\0\0\0\0\2"
+FOUR = socket.inet_aton("10.0.0.9")
+SIX = socket.inet_pton(socket.AF_INET6, "fd00::9")
 
 
 @given(st.lists(st.text(st.sampled_from("a:\\/ 1"), max_size=6), min_size=2, max_size=5))

@@ -54,7 +54,8 @@ def test_the_observer_knows_when_a_node_got_something() -> None:
 
 
 def test_a_process_costs_what_the_kernel_says() -> None:
-    pid, spent = os.getpid(), children_cpu_s(os.getpid())
+    pid = os.getpid()
+    spent = children_cpu_s(os.getpid())
     subprocess.run([sys.executable, "-c", "import time\nwhile time.process_time() < 0.1: pass"], check=True)
     assert children_cpu_s(pid) >= spent + 0.07
     assert abs(cpu_s(pid) - time.process_time()) < 0.1

@@ -89,7 +89,8 @@ def instance() -> Instance:
     ("solaris.zone", False, False, False, False, False, False)])
 def test_what_each_authorisation_lets_do(auth: str, act: bool, temporary: bool, lasting: bool, port: bool,
                                          other: bool, read: bool) -> None:
-    web, caller = instance(), Caller(5, lambda uid: [auth])
+    web = instance()
+    caller = Caller(5, lambda uid: [auth])
     assert caller.may_act(web) is act
     assert caller.may_enable(web, temporary=True) is temporary
     assert caller.may_enable(web, temporary=False) is lasting

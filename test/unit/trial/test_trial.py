@@ -231,7 +231,8 @@ def test_what_another_host_was_told_of_the_zone_goes_with_the_trial(
 
 
 def test_a_copy_of_the_disk_is_whole_and_has_its_holes(tmp_path: Path) -> None:
-    source, target = tmp_path / "disk", tmp_path / "crashed"
+    source = tmp_path / "disk"
+    target = tmp_path / "crashed"
     with source.open("wb") as file:
         for place in (0, 3 << 20, (64 << 20) - 5):
             file.seek(place)

@@ -50,7 +50,8 @@ def persistent(node: Witness, one: Block) -> Tuple[Block, ...]:
 
 
 def test_each_node_reads_what_every_node_wrote_last(site: Site) -> None:
-    one, two = site.node("n1"), site.node("n2")
+    one = site.node("n1")
+    two = site.node("n2")
     assert one.exchange(block("n1", 1)) == (block("n1", 1),)
     assert two.exchange(block("n2", 1)) == (block("n1", 1), block("n2", 1))
     assert one.exchange(block("n1", 2)) == (block("n1", 2), block("n2", 1))
@@ -220,7 +221,8 @@ def test_what_was_recorded_of_one_connection_is_of_no_use_on_another(site: Site)
 
 
 def test_a_newer_connection_of_a_node_ends_the_older(site: Site) -> None:
-    old, new = site.node("n1"), site.node("n1")
+    old = site.node("n1")
+    new = site.node("n1")
     old.exchange(block("n1", 1))
     new.exchange(block("n1", 2))
     with pytest.raises(SundogError):

@@ -27,7 +27,8 @@ MISSED_PINGS = 3
 #: Alertmanager's Date header has whole seconds.
 _CLOCKS_AGREE_S = 2.0
 _SEVERITIES = ("critical", "warning", "unknown", "info")
-_SUMMARY_BYTES, _DESCRIPTION_BYTES = 2000, 8000
+_SUMMARY_BYTES = 2000
+_DESCRIPTION_BYTES = 8000
 
 
 def endpoint(url: str) -> str:

@@ -8,9 +8,11 @@ from sundog.alert.parts.outgoing import fit, json_size
 
 _ZERO_WIDTH_SPACE = "\u200b"
 #: Block Kit's limits, in characters.
-_SLACK_HEADER, _SLACK_SECTION = 150, 3000
+_SLACK_HEADER = 150
+_SLACK_SECTION = 3000
 #: Teams takes about 28 KB, and Google Chat 32,000 bytes. These leave room for the rest of the request.
-_SUBJECT_BYTES, _TEXT_BYTES = 2000, 12000
+_SUBJECT_BYTES = 2000
+_TEXT_BYTES = 12000
 _TEAMS_LINES = 60
 _TEAMS_COLOURS = {"critical": "attention", "warning": "warning", "unknown": "warning", "ok": "good"}
 

@@ -8,7 +8,8 @@ from sundog.solaris.run import run
 from sundog.text import MASK, clean
 
 _OUTPUT_BYTES = 64 << 10
-_SEARCHED_CHARACTERS, _QUOTED_CHARACTERS = 2000, 200
+_SEARCHED_CHARACTERS = 2000
+_QUOTED_CHARACTERS = 200
 _SECRETS_IN_COMMAND = (
     r"://([^/\s]*)@",                                                   # the login in a URL
     r"://[^/?\s]*([/?][^\s'\"]{4,})",                                   # its path and query

@@ -7,9 +7,12 @@ from pysnmp.proto.rfc1902 import Integer32, ObjectIdentifier, OctetString, TimeT
 
 from sundog.alert import Message
 
-_UP_TIME, _NAME = "1.3.6.1.2.1.1.3.0", "1.3.6.1.6.3.1.1.4.1.0"
-_SYSLOG, _SUNDOG = "1.3.6.1.2.1.192", "1.3.6.1.4.1.8072.9999.9999.3121"
-_DAEMON, _SEVERITIES = 3, {"error": 3, "warning": 4, "notice": 5}
+_UP_TIME = "1.3.6.1.2.1.1.3.0"
+_NAME = "1.3.6.1.6.3.1.1.4.1.0"
+_SYSLOG = "1.3.6.1.2.1.192"
+_SUNDOG = "1.3.6.1.4.1.8072.9999.9999.3121"
+_DAEMON = 3
+_SEVERITIES = {"error": 3, "warning": 4, "notice": 5}
 #: The worst first, with their numbers in SUNDOG-MIB.
 _KINDS = {"no-host": 1, "down": 2, "host-lost": 3, "degraded": 8, "unknown": 9, "moved": 4, "well": 5, "warning": 6,
           "ping": 10, "test": 7}

@@ -5,7 +5,9 @@ from typing import Any, Dict, List
 from sundog.alert import Message
 from sundog.alert.parts.outgoing import fit
 
-_DEDUP_KEY_CHARACTERS, _SUMMARY_CHARACTERS, _TEXT_CHARACTERS = 255, 1024, 16000
+_DEDUP_KEY_CHARACTERS = 255
+_SUMMARY_CHARACTERS = 1024
+_TEXT_CHARACTERS = 16000
 _SEVERITIES = {"critical": "critical", "warning": "warning", "unknown": "warning"}
 
 

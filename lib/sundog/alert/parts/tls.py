@@ -23,7 +23,8 @@ def context(certificate: str) -> Any:
     import ssl
     if certificate == "any":
         unsure = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        unsure.check_hostname, unsure.verify_mode = False, ssl.CERT_NONE
+        unsure.check_hostname = False
+        unsure.verify_mode = ssl.CERT_NONE
         return unsure
     try:
         checking = ssl.create_default_context(cafile=None if certificate == "trusted" else certificate)

@@ -13,7 +13,8 @@ def refused(cluster: Cluster, name: str, host: Host) -> List[str]:
     """Those that this host, `name`, could not take, each with the reasons. Raises CommandFailed."""
     from sundog.resource.parts.instances import running
     from sundog.resource.parts.preflight import once, problems_of
-    here, looks = running(host.run), Host(once(host.run))
+    here = running(host.run)
+    looks = Host(once(host.run))
     asked = [replace(group, resources=tuple(filter(laid_out, group.resources)))
              for group in cluster.groups.values() if name in group.nodes and group.name not in here]
     found = {group.name: [f"{one}: {text}" for one, text in problems_of(looks, group)] for group in asked}

@@ -22,13 +22,16 @@ from sundog.solaris.storage import zpool as zpools
 from sundog.solaris.zone import zones
 from sundog.solaris.zone.brands import brand
 
-ZONENAME, DUMPADM, UADMIN = "/usr/bin/zonename", "/usr/sbin/dumpadm", "/sbin/uadmin"
+ZONENAME = "/usr/bin/zonename"
+DUMPADM = "/usr/sbin/dumpadm"
+UADMIN = "/sbin/uadmin"
 #: uname -v of Solaris 11.4; of OmniOS and of OpenIndiana and Tribblix.
 KNOWN = ("11.4", "omnios-", "illumos-")
 VOTES = "/var/sundog"
 #: Of this boot alone: who this node is, its deadline; and that it is being reset (failfast/server.py).
 PASSING = ("/var/run", "/etc/svc/volatile")
-RIGHTS, PROFILE = "/etc/security/prof_attr", "Sundog Operation"
+RIGHTS = "/etc/security/prof_attr"
+PROFILE = "Sundog Operation"
 NEEDED = ("svc:/system/filesystem/local:default", "svc:/milestone/network:default",
           "svc:/system/manifest-import:default")
 OWN = ("svc:/system/sundog/failfast:default", "svc:/system/sundog/coordinator:default",
@@ -149,7 +152,8 @@ def shared_spares(host: Host) -> str:
     if not done.ok:
         raise CommandFailed(done)
     owners: Dict[str, str] = {}
-    pool, within = "", False
+    pool = ""
+    within = False
     for line in done.out.splitlines():
         words = line.split()
         if words[:1] == ["pool:"]:

@@ -11,7 +11,9 @@ from sundog.resource import RESOURCES
 from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed, CommandMissing
 
-AS_ASSUMED, DIFFERS, UNKNOWN = "as assumed", "differs", "unknown"
+AS_ASSUMED = "as assumed"
+DIFFERS = "differs"
+UNKNOWN = "unknown"
 INSTALL = "'pkg search' with that path names its package: pkg install brings it, and pkg fix brings it back"
 TELL = "Sundog cannot read that: have its makers see what 'sundog check --here --json' prints"
 

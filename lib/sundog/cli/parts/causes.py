@@ -4,11 +4,14 @@ from typing import Any, Mapping
 from sundog.errors import SundogError
 
 # As in core/cause/codes.py, which a command does not import unless it has to: it starts faster.
-UNKNOWN_OP, UNKNOWN_REQUEST, UNKNOWN_GROUP = "unknown-op", "unknown-request", "unknown-group"
+UNKNOWN_OP = "unknown-op"
+UNKNOWN_REQUEST = "unknown-request"
+UNKNOWN_GROUP = "unknown-group"
 IN_MAINTENANCE = "in-maintenance"
 NO_NODE = "no-node"
 RESTART_REQUESTED = "restart-requested"
-STOP_ABORTED, STOP_FAILED = "stop-aborted", "stop-failed"
+STOP_ABORTED = "stop-aborted"
+STOP_FAILED = "stop-failed"
 UNHEALTHY = "unhealthy"
 WAITS_FOR_FENCE = "waits-for-fence"
 

@@ -85,7 +85,8 @@ def described(change: Mapping[str, Any]) -> str:
 
 
 def _partial_restart(impact: Mapping[str, Any]) -> str:
-    stops, starts = impact["stops"], impact["starts"]
+    stops = impact["stops"]
+    starts = impact["starts"]
     parts = {"restarts": [name for name in stops if name in starts],
              "stops": [name for name in stops if name not in starts],
              "starts": [name for name in starts if name not in stops], "keeps running": impact["keeps"]}

@@ -20,7 +20,8 @@ def status(node: str = "") -> Answer:
     import asyncio
 
     from sundog.peers import of_this_host
-    peers, request = of_this_host(CLUSTER), {"op": "status"}
+    peers = of_this_host(CLUSTER)
+    request = {"op": "status"}
     if node:
         return dict(asyncio.run(peers.ask(node, request, WITHIN_S))["status"])
     return dict(asyncio.run(peers.ask_any(request, lambda answer: is_inside(answer["status"]), WITHIN_S))[1]["status"])

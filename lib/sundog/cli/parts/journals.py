@@ -66,8 +66,9 @@ def _following(session: Session, choice: Choice, answer: Mapping[str, Any]) -> I
             seen = dict.fromkeys(list(seen)[-2 * MOST_LINES:])
         cursors.update(answer.get("cursors", {}))
         time.sleep(POLL_S)
-        missed, answer = answer["missing"], session.control.ask(**choice.request(MOST_LINES), after=after,
-                                                                cursors=cursors)
+        missed = answer["missing"]
+        answer = (session.control.ask(**choice.request(MOST_LINES), after=after,
+                                                                cursors=cursors))
         session.close()
         report_missing({node: why for node, why in answer["missing"].items() if node not in missed})
         yield from [entry for entry in answer["entries"] if entries.identity(entry) not in seen]

@@ -121,7 +121,8 @@ def drain(session: Session, node: str, reason: str, for_s: int, timeout: "float 
             answer = lines.next(0.5)
             left = moving(answer["status"], node, there) if answer and "status" in answer else left
             if left != before:
-                before, quiet_since = left, time.monotonic()
+                before = left
+                quiet_since = time.monotonic()
     took = time.monotonic() - begin
     end = f"for {age(for_s)}" if for_s else f"until 'sundog node resume {node}'"
     session.say(f"{node} is empty, after {took:.1f} s, and stays so {end}",

@@ -29,7 +29,8 @@ def overview(status: Status, alone: Alone, on: Page, every: bool = False, remote
              f"{'told by' if remote else 'this is'} {status['node']}, "
              + (f"lease {lease:.1f} s" if isinstance(lease, (int, float)) else "no lease"))
     if status.get("mode") == "single":
-        first, alone = f"single host {status['node']}, configuration {status.get('config_version')}", {}
+        first = f"single host {status['node']}, configuration {status.get('config_version')}"
+        alone = {}
     lines = [line for text in (first, status.get("waits")) if text for line in show.wrapped(local(text), on.width)]
     troubled: Collection[str]
     if "problems" in status:
@@ -121,7 +122,8 @@ def groups(status: Status, troubled: Collection[str], on: Page, room: int) -> Li
     if room and len(shown) > room:
         shown = {name: group for name, group in shown.items() if name in troubled or not at_rest(group)}
     # At a terminal, what is to say of single resources stands further up.
-    rows, more = show.group_rows({"groups": shown}, brief=bool(on.width)), len(status["groups"]) - len(shown)
+    rows = show.group_rows({"groups": shown}, brief=bool(on.width))
+    more = len(status["groups"]) - len(shown)
     told = f"{more} {'more ' if rows else ''}groups are online and well: 'sundog status --all' has a line for each"
     return [*(show.table(show.GROUP_HEAD, rows, on, cut=True).split("\n") if rows or not more else []),
             *([local(told)] if more else [])]

@@ -75,7 +75,9 @@ def warn(session: Session, groups: Collection[str], request: str = "", node: str
 
 
 def lines(preview: Mapping[str, Any]) -> Iterator[str]:
-    group, source, target = preview["group"], preview["from"], preview["to"]
+    group = preview["group"]
+    source = preview["from"]
+    target = preview["to"]
     if preview["refusal"] or source == target:
         yield f"{group} would stay as it is" + (f": {preview['refusal']}" if preview["refusal"] else "")
         return

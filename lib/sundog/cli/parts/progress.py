@@ -14,7 +14,8 @@ class Progress:
 
     def __init__(self, after_s: float = AFTER_S) -> None:
         self._begin = time.monotonic()
-        self._after_s, self._shown = after_s, False
+        self._after_s = after_s
+        self._shown = False
 
     def step(self, text: str) -> None:
         took_s = time.monotonic() - self._begin

@@ -10,7 +10,10 @@ from sundog.control.client import CONTROL, Control
 from sundog.errors import SundogError
 from sundog.language import local
 
-FAILED, BAD, NO_DAEMON, TIMED_OUT = 1, 2, 3, 4
+FAILED = 1
+BAD = 2
+NO_DAEMON = 3
+TIMED_OUT = 4
 EXITS = """\b
 Exit status: 0 done; 1 failed or refused; 2 wrong usage or configuration;
 3 the coordinator on this host does not answer; 4 timed out while waiting."""
@@ -32,7 +35,8 @@ class Session:
     """One run of the command."""
 
     def __init__(self, path: str = CONTROL, json: bool = False) -> None:
-        self.path, self.json = path, json
+        self.path = path
+        self.json = json
         self.facts: Dict[str, Any] = {}                     # what --json tells of an error besides its text
         self._progress = Progress()
 

@@ -49,7 +49,8 @@ def table(head: Row, rows: Sequence[Row], on: Optional[Page] = None, cut: bool =
     """The rows under their heads, the columns aligned. `cut`: the last column is cut, rather than wrapped."""
     worded = lru_cache(maxsize=None)(local)             # hundreds of rows say the same
     rows = [_laid_out([worded(cell) if name in _WORDY else cell for name, cell in zip(head, row)]) for row in rows]
-    head, width = [_widened(local(name)) for name in head], (on or page()).width
+    head = [_widened(local(name)) for name in head]
+    width = (on or page()).width
     return (drawn(head, rows, width, cut) if width else plain(head, rows)).replace(_HALF, "")
 
 
@@ -125,7 +126,8 @@ def clock(instant: Optional[str]) -> str:
         at = datetime.fromisoformat((instant or "").replace("Z", "+00:00")).astimezone()
     except ValueError:
         return ""
-    day, time = at.date(), at.time()
+    day = at.date()
+    time = at.time()
     return time.isoformat("seconds") if day == date.today() else f"{day} {time.isoformat('minutes')}"
 
 
@@ -173,7 +175,8 @@ def is_unconfirmed(group: Mapping[str, Any]) -> bool:
 
 def reason(group: Mapping[str, Any]) -> str:
     """Why it is as it is, and since when that is so."""
-    why, since = str(group.get("why") or ""), clock(group.get("why_since"))
+    why = str(group.get("why") or "")
+    since = clock(group.get("why_since"))
     return f"{why} ({since})" if why and since and not group.get("why_earlier") else why
 
 

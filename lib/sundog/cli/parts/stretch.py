@@ -8,7 +8,8 @@ from sundog.cli.parts.session import Failed, Session, TimedOut
 from sundog.core.ledger.timeouts import MOST_STRETCH
 
 FACTOR = click.FloatRange(1, MOST_STRETCH)
-_IN_FORCE_WITHIN_S, _LOOK_S = 20.0, 0.05
+_IN_FORCE_WITHIN_S = 20.0
+_LOOK_S = 0.05
 _RENEWED_AFTER = 0.3                    # of L: three heartbeats of every host
 
 

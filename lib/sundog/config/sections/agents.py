@@ -123,7 +123,8 @@ def check(node: str, level: Record, report: Report) -> None:
     """Does the agent prove what it is there for, has it the time, and does it keep its secrets?"""
     if "agent" not in level:
         return
-    agent, options = str(level.value("agent")), level.record("options")
+    agent = str(level.value("agent"))
+    options = level.record("options")
     _check_secrets(node, level, report)
     why = objection(agent, options)
     if why:
@@ -144,7 +145,8 @@ def check(node: str, level: Record, report: Report) -> None:
 
 
 def _check_secrets(node: str, level: Record, report: Report) -> None:
-    options, secrets = level.record("options"), level.record("secrets")
+    options = level.record("options")
+    secrets = level.record("secrets")
     for name, mark in (*options.names.items(), *secrets.names.items()):
         if plain(name) in _OURS:
             report.say(mark, f"fence.{node}: option {name} is said by Sundog itself", "leave it out")

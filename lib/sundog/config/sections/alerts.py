@@ -16,7 +16,8 @@ class News(Word):
 class PingInterval(Duration):
     """The time between two pings."""
     example = "1m or 5m; from 5s to 1d"
-    least_s, most_s = 5.0, 86400.0
+    least_s = 5.0
+    most_s = 86400.0
 
 
 #: What every alert has.

@@ -55,7 +55,9 @@ def check(top: Record, report: Report) -> None:
 
 
 def _check_cluster(top: Record, quorum: Record, report: Report) -> None:
-    mark, nodes, holders = quorum["arbiter"].mark, top.record("nodes"), quorum.record("holders")
+    mark = quorum["arbiter"].mark
+    nodes = top.record("nodes")
+    holders = quorum.record("holders")
     if holders.names:
         report.say(mark, f"arbiter ping beside {', '.join(holders.names)}: a vote with a memory breaks the tie better",
                    "leave the arbiter out, or the holders")

@@ -22,7 +22,8 @@ class Patience(Duration):
     """How long a device may take until it reads back "off"."""
     kind = "a timeout"
     example = "5s, 20s or 1m; from 1s to 10m"
-    least_s, most_s = 1, 600
+    least_s = 1
+    most_s = 600
 
 
 class Delay(Duration):
@@ -106,7 +107,8 @@ def levels_of(top: Record) -> Dict[str, Tuple[FenceLevel, ...]]:
 
 def _level(spec: Record, cluster: str) -> FenceLevel:
     kind = str(spec.value("type"))
-    build, takes_s = FENCES.hook(kind, "build"), FENCES.hook(kind, "takes_s")
+    build = FENCES.hook(kind, "build")
+    takes_s = FENCES.hook(kind, "takes_s")
     params = build(spec, cluster) if build else FENCES.module(kind).Params(**_own(spec))
     timeout_s = max(FenceLevel.timeout_s, takes_s(params) if takes_s else 0)
     return FenceLevel(kind, params, spec.value("timeout").seconds if "timeout" in spec else timeout_s,

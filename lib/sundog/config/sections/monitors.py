@@ -108,12 +108,14 @@ def _params(given: Record) -> Any:
 
 
 def _monitor(name: str, given: Record, resources: Sequence[Resource], usual: str = "") -> Monitor:
-    kind, zone = MONITORS.module(str(given.value("type"))), str(given.value("zone", ""))
+    kind = MONITORS.module(str(given.value("type")))
+    zone = str(given.value("zone", ""))
 
     def seconds(key: str, default_s: float) -> float:
         return float(given.value(key).seconds if key in given else getattr(kind, f"{key.upper()}_S", default_s))
 
-    concerns, above = "", Steps()
+    concerns = ""
+    above = Steps()
     if resources:
         resource = next((one for one in resources if one.name == given.value("resource", usual)), None) \
             or next((one for one in resources if f"zone {zone}" in one.holds), serving(resources))

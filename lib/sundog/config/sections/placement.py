@@ -92,7 +92,8 @@ def expand(top: Record) -> None:
     """Write out `nodes: any`, so that every other check finds a list."""
     for _, spec in top.record("groups").records():
         if spec.value("nodes") == ():
-            found, names = spec["nodes"], top.record("nodes").names
+            found = spec["nodes"]
+            names = top.record("nodes").names
             spec["nodes"] = found._replace(value=tuple(found._replace(value=name) for name in names))
             spec.setdefault("place", found._replace(value="spread"))
 
@@ -197,7 +198,8 @@ def resolved(groups: Mapping[str, Group]) -> Dict[str, Group]:
     bundles = _bundles({name: group.rules.together for name, group in groups.items()})
     apart = _reversed({name: group.rules.apart for name, group in groups.items()})
     after = {name: group.rules.after for name, group in groups.items()}
-    before, priorities = _reversed(after), _inherited(groups, bundles)
+    before = _reversed(after)
+    priorities = _inherited(groups, bundles)
     depth: Dict[str, int] = {}
     for name in TopologicalSorter(after).static_order():
         depth[name] = max((depth[other] + 1 for other in after[name]), default=0)

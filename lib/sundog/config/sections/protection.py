@@ -29,21 +29,24 @@ class Within(Duration):
     """How long a probe may find nothing but trouble."""
     kind = "a time for a probe"
     example = "30s or 2m; from 5s to 1h"
-    least_s, most_s = 5, 3600
+    least_s = 5
+    most_s = 3600
 
 
 class Stop(Duration):
     """How long the groups of a node that is leaving may take."""
     kind = "a time for a shutdown"
     example = "5m; from 10s to 23h"
-    least_s, most_s = 10, LONGEST_SHUTDOWN_S
+    least_s = 10
+    most_s = LONGEST_SHUTDOWN_S
 
 
 class Period(Duration):
     """The watchdog's own deadline; IPMI 2.0 (27.6) counts 16 bits of 100 ms."""
     kind = "a watchdog's time"
     example = "30s; from 5s to 1h"
-    least_s, most_s = 5, 3600
+    least_s = 5
+    most_s = 3600
 
 
 class Reserve(Size):
@@ -97,7 +100,8 @@ def check(top: Record, report: Report) -> None:
     protection = top.record("protection")
     if "watchdog" not in protection or protection.record("watchdog").value("type") != "ipmi":
         return
-    watchdog, where = protection.record("watchdog"), protection["watchdog"].key
+    watchdog = protection.record("watchdog")
+    where = protection["watchdog"].key
     lan = watchdog.value("interface", Watchdog.interface) == "lanplus"
     for key in ("addresses", "user", "password_file"):
         if lan and key not in watchdog.names:

@@ -10,21 +10,24 @@ from sundog.config.model import Steps, Watch
 from sundog.config.problems import WARNING
 from sundog.config.shape import OFF, Integer, Key, OnOff, Record, Report, Scalar, Section, Shape, Switch
 
-MOST_RESTARTS, MOST_MOVES = 100, 31
+MOST_RESTARTS = 100
+MOST_MOVES = 31
 
 
 class Every(Duration):
     """From the beginning of one look to the next."""
     kind = "a time between two looks"
     example = "10s; from 1s to 1h"
-    least_s, most_s = 1, 3600
+    least_s = 1
+    most_s = 3600
 
 
 class Within(Duration):
     """How long a look may take."""
     kind = "a time for one look"
     example = "30s; from 1s to 10m"
-    least_s, most_s = 1, 600
+    least_s = 1
+    most_s = 600
 
 
 class Final(Word):
@@ -99,6 +102,7 @@ def watch(resource: Record) -> Watch:
     if said == OFF:
         return Watch(on=False)
     given = resource.record("watch")
-    every, within = given.value("every"), given.value("within")
+    every = given.value("every")
+    within = given.value("within")
     return Watch(True, Watch.every_s if every is None else every.seconds,
                  Watch.within_s if within is None else within.seconds, given.value("standby") != OFF)

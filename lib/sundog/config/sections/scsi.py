@@ -12,7 +12,8 @@ from sundog.config.sections import devices
 from sundog.config.shape import Found, Key, ListOf, Named, Record, Report, Scalar
 from sundog.kinds import FENCES
 
-PREEMPT_ABORT, PREEMPT = "preempt-abort", "preempt"
+PREEMPT_ABORT = "preempt-abort"
+PREEMPT = "preempt"
 #: The slice or partition at the end of a Solaris disk's name: one reservation is for all of them.
 _SLICE = re.compile(r"(?<=\d)[sp]\d+$")
 
@@ -120,7 +121,8 @@ def _check_disks(node: str, where: str, disks: Found, votes: Dict[devices.Place,
 def _without_a_key(top: Record) -> Dict[devices.Place, str]:
     """Node and disk -> the holder or link that is on it."""
     found: Dict[devices.Place, str] = {}
-    holders, links = top.record("quorum").record("holders"), top.record("links")
+    holders = top.record("quorum").record("holders")
+    links = top.record("links")
     for section, records in (("quorum.holders", holders), ("links", links)):
         for name, record in records.records():
             if record.value("type") == "disk":

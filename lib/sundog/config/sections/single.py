@@ -43,8 +43,11 @@ def complete(top: Record, report: Report) -> None:
             report.say(record.names.pop(key), f"'{key}' has no meaning in single mode, which has one host",
                        "leave it out, or remove 'mode: single'")
             record.pop(key, None)
-    name, mark = top.value("cluster", SINGLE), top["mode"].mark
-    node, nodes = Record(mark), Record(mark)
+    name = top.value("cluster", SINGLE)
+    mark = top["mode"].mark
+    node = Record(mark)
+    nodes = Record(mark)
     for record, key, value in ((node, "addresses", ()), (nodes, str(name), node), (top, "nodes", nodes),
                                *((group, "nodes", (Found(name, mark, mark),)) for group in groups)):
-        record[key], record.names[key] = Found(value, mark, mark), mark
+        record[key] = Found(value, mark, mark)
+        record.names[key] = mark

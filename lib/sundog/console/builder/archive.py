@@ -18,8 +18,11 @@ def packed(draft: Mapping[str, str]) -> bytes:
     with tarfile.open(fileobj=buffer, mode="w") as archive:
         for name, text in draft.items():
             place(".", name)
-            member, raw = tarfile.TarInfo(name), text.encode()
-            member.size, member.mode, member.mtime = len(raw), PRIVATE, int(time.time())
+            member = tarfile.TarInfo(name)
+            raw = text.encode()
+            member.size = len(raw)
+            member.mode = PRIVATE
+            member.mtime = int(time.time())
             archive.addfile(member, io.BytesIO(raw))
     return buffer.getvalue()
 

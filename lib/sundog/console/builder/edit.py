@@ -33,7 +33,8 @@ def with_value(text: str, path: Sequence[Step], value: Any) -> str:
     """The text with `value` at `path`; None removes the entry. An index past the end of a list appends."""
     root = root_of(text)
     parent, depth = _deepest(root, path)
-    step, entry = path[depth], _entry(parent, path[depth])
+    step = path[depth]
+    entry = _entry(parent, path[depth])
     if value is None and (entry is None or depth + 1 < len(path)):
         return text
     for missing in reversed(path[depth + 1:]):
@@ -76,12 +77,14 @@ def renamed(text: str, path: Sequence[Step], name: str) -> str:
 
 def line_of(root: Node, path: Sequence[Step]) -> int:
     """The line of the entry, or of the nearest one above it that exists; from 1."""
-    line, node = 0, root
+    line = 0
+    node = root
     for step in path:
         entry = _entry(node, step)
         if entry is None:
             break
-        line, node = entry[0].start_mark.line, entry[1]
+        line = entry[0].start_mark.line
+        node = entry[1]
     return line + 1
 
 
@@ -91,7 +94,8 @@ def path_at(node: Node, line: int, column: int) -> List[Step]:
         return tuple(node.value[index]) if isinstance(node, MappingNode) else (node.value[index],) * 2
 
     # A binary search, because every group of a large file may have a problem.
-    begun, end = 0, len(node.value) if isinstance(node, CollectionNode) else 0
+    begun = 0
+    end = len(node.value) if isinstance(node, CollectionNode) else 0
     while begun < end:
         middle = (begun + end) // 2
         mark = entry(middle)[0].start_mark
@@ -122,12 +126,14 @@ def _deepest(root: Node, path: Sequence[Step]) -> Tuple[CollectionNode, int]:
 
     if not path or not takes(root, path[0]):
         raise _refusal(path)
-    node, depth = root, 0
+    node = root
+    depth = 0
     while depth + 1 < len(path):
         entry = _entry(node, path[depth])
         if entry is None or not takes(entry[1], path[depth + 1]):
             break
-        node, depth = entry[1], depth + 1
+        node = entry[1]
+        depth = depth + 1
     assert isinstance(node, CollectionNode)
     return node, depth
 
@@ -147,7 +153,8 @@ def _appended(text: str, parent: CollectionNode, step: Step, value: Any) -> str:
 
 def _replaced(text: str, parent: CollectionNode, entry: Tuple[Node, Node], value: Any) -> str:
     head, old = entry
-    begin, end = old.start_mark.index, _end(text, old)
+    begin = old.start_mark.index
+    end = _end(text, old)
     if head is old:
         return text[:begin] + _flow(value) + text[end:]
     colon = text.find(":", head.end_mark.index) + 1
@@ -163,7 +170,9 @@ def _replaced(text: str, parent: CollectionNode, entry: Tuple[Node, Node], value
 
 def _removed(text: str, parent: CollectionNode, entry: Tuple[Node, Node]) -> str:
     entries = _entries(parent)
-    index, begin, end = entries.index(entry), entry[0].start_mark.index, _end(text, entry[1])
+    index = entries.index(entry)
+    begin = entry[0].start_mark.index
+    end = _end(text, entry[1])
     line = begin - entry[0].start_mark.column
     after_dash = isinstance(parent, MappingNode) and text[line:begin].strip()
     if not parent.flow_style and not after_dash:

@@ -50,11 +50,14 @@ def _check(words: Words) -> Answer:
 
 
 def _edit(words: Words) -> Answer:
-    source, path, value = value_of("source", TEXT, words), words.get("path"), _value(words)
+    source = value_of("source", TEXT, words)
+    path = words.get("path")
+    value = _value(words)
     if not isinstance(path, list) or len(path) > MAX_DEPTH or any(type(step) not in (str, int) for step in path):
         raise BadRequest("path is no list of keys and indexes")
     if "name" in words:
-        source, path = edit.renamed(source, path, value_of("name", TEXT, words)), [*path[:-1], words["name"]]
+        source = edit.renamed(source, path, value_of("name", TEXT, words))
+        path = [*path[:-1], words["name"]]
     else:
         source = edit.with_value(source, path, value)
     return {"source": source, "line": edit.line_of(edit.root_of(source), path)}

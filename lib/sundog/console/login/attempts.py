@@ -5,7 +5,10 @@ from typing import Callable, List, NamedTuple
 
 WINDOW_S = 300.0
 #: One address alone cannot lock a user out for the others.
-OF_USER_AT_ADDRESS, OF_ADDRESS, OF_USER, IN_ALL = 5, 20, 50, 5000
+OF_USER_AT_ADDRESS = 5
+OF_ADDRESS = 20
+OF_USER = 50
+IN_ALL = 5000
 
 
 class Attempt(NamedTuple):

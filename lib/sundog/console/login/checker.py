@@ -25,7 +25,8 @@ class Checker:
     """Make it before any thread, and before root is given up. The folder of `path` is for this socket alone."""
 
     def __init__(self, path: str, uid: int, not_inherited: socket.socket) -> None:
-        self._path, self._busy = path, 0
+        self._path = path
+        self._busy = 0
         # The folder is root's while root works in it, so that the account cannot put a link in the socket's place.
         folder = os.path.dirname(path)
         make_folder(folder, 0o700)

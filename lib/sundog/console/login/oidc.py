@@ -57,7 +57,8 @@ class Client:
 
     def user(self, seed: str, code: str) -> Login:
         """Redeem the code, and map the person who has logged in at the provider to an account."""
-        provider, tokens = self._provider, self._redeem(seed, code)
+        provider = self._provider
+        tokens = self._redeem(seed, code)
         claims = self._claims(str(tokens.get("id_token")), seed)
         # Okta's ID token has the address, and only its userinfo says that it is verified.
         if provider.claim not in claims or provider.claim == "email" and "email_verified" not in claims:
@@ -76,7 +77,8 @@ class Client:
         return found
 
     def _redeem(self, seed: str, code: str) -> Dict[str, Any]:
-        provider, url = self._provider, self._endpoint("token")
+        provider = self._provider
+        url = self._endpoint("token")
         form = {"grant_type": "authorization_code", "code": code, "redirect_uri": provider.console_url + CALLBACK,
                 "code_verifier": _digest(f"verifier {seed}")}
         headers = {"Content-Type": "application/x-www-form-urlencoded"}
@@ -115,7 +117,8 @@ class Client:
             found = self._fetch(issuer + "/.well-known/openid-configuration", {})
             if str(found.get("issuer")).rstrip("/") != issuer:
                 raise SundogError(f"the provider calls itself {found.get('issuer')}", "set oidc.issuer in console.yaml")
-            self._discovered, self._discovered_at = found, time.monotonic()
+            self._discovered = found
+            self._discovered_at = time.monotonic()
         url = str(self._discovered.get(f"{name}_endpoint"))
         if not url.startswith("https://"):
             raise SundogError(f"{issuer} names no {name} endpoint with HTTPS")

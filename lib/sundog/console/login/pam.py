@@ -5,11 +5,15 @@ from ctypes import POINTER, byref, c_char_p, c_int, c_size_t, c_void_p
 from typing import Any, List
 
 SERVICE = b"sundog"
-_TTY, _RHOST = 3, 4
-_PROMPT_ECHO_OFF, _PROMPT_ECHO_ON = 1, 2
+_TTY = 3
+_RHOST = 4
+_PROMPT_ECHO_OFF = 1
+_PROMPT_ECHO_ON = 2
 _DISALLOW_NULL_AUTHTOK = 1
 _SUN = sys.platform.startswith("sunos")
-_SUCCESS, _SUN_CONV_ERR, _LINUX_CONV_ERR = 0, 6, 19
+_SUCCESS = 0
+_SUN_CONV_ERR = 6
+_LINUX_CONV_ERR = 19
 
 
 class Message(ctypes.Structure):
@@ -34,8 +38,11 @@ def styles(count: int, messages: Any, sun: bool = _SUN) -> List[int]:
 
 def objection(user: str, password: str, address: str) -> str:
     """Why PAM refuses the password or the account; "": it accepts both. Takes root. Raises OSError."""
-    libc, pam = ctypes.CDLL(None), ctypes.CDLL("libpam.so.1" if _SUN else "libpam.so.0", ctypes.RTLD_GLOBAL)
-    libc.calloc.restype, libc.strdup.restype, pam.pam_strerror.restype = POINTER(_Response), c_void_p, c_char_p
+    libc = ctypes.CDLL(None)
+    pam = ctypes.CDLL("libpam.so.1" if _SUN else "libpam.so.0", ctypes.RTLD_GLOBAL)
+    libc.calloc.restype = POINTER(_Response)
+    libc.strdup.restype = c_void_p
+    pam.pam_strerror.restype = c_char_p
     secret = password.encode()
 
     def converse(count: int, messages: Any, responses: Any, argument: Any) -> int:
@@ -49,7 +56,8 @@ def objection(user: str, password: str, address: str) -> str:
                 responses[0][index].text = libc.strdup(secret)
         return _SUCCESS
 
-    handle, conversation = c_void_p(), _Conversation(_Converse(converse), None)
+    handle = c_void_p()
+    conversation = _Conversation(_Converse(converse), None)
     if pam.pam_start(SERVICE, user.encode(), byref(conversation), byref(handle)) != _SUCCESS:
         return "PAM cannot be started"
     status = (pam.pam_set_item(handle, _RHOST, address.encode()) or pam.pam_set_item(handle, _TTY, SERVICE)

@@ -32,7 +32,9 @@ class Session:
 
 class Sessions:
     def __init__(self, idle_s: float, longest_s: float, clock: Callable[[], float] = time.monotonic) -> None:
-        self._idle_s, self._longest_s, self._clock = idle_s, longest_s, clock
+        self._idle_s = idle_s
+        self._longest_s = longest_s
+        self._clock = clock
         self.open: Dict[str, Session] = {}
 
     def begin(self, user: str, person: str = "") -> Session:

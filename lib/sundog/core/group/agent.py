@@ -72,7 +72,9 @@ def _lacks(entry: Optional[GroupEntry], known: Mapping[str, str]) -> bool:
 class Agent:
     def __init__(self, name: str, boot_id: str, cluster: Cluster, sure: bool) -> None:
         """`sure`: what earlier runs of the daemon may have left here is known."""
-        self.name, self.boot_id, self._cluster = name, boot_id, cluster
+        self.name = name
+        self.boot_id = boot_id
+        self._cluster = cluster
         self.local: Dict[str, Local] = {}
         self.active = False                             # something is, or may be, active here
         self.reports: Tuple[GroupReport, ...] = ()      # what a heartbeat says of it
@@ -105,7 +107,9 @@ class Agent:
 
     def configured(self, cluster: Cluster) -> None:
         """Another configuration is in force on this node. A group that it restarts in part is judged afresh."""
-        old, self._cluster, self._reconciled = self._cluster, cluster, None
+        old = self._cluster
+        self._cluster = cluster
+        self._reconciled = None
 
         def replaced(name: str) -> List[str]:
             return affected(old, cluster, name) if name in old.groups and name in cluster.groups else []
@@ -152,7 +156,8 @@ class Agent:
                     self._found(group, found, ledger)
 
     def _found(self, group: str, found: str, ledger: Ledger) -> None:
-        entry, state = ledger.groups.get(group, NEW), adopted_state(found)
+        entry = ledger.groups.get(group, NEW)
+        state = adopted_state(found)
         self._set(group, Local(entry.epoch, state, NO_CAUSE if state == "online" else _FOUND, known=entry.known))
 
     def activated(self, event: Activated) -> List[Effect]:
@@ -222,7 +227,9 @@ class Agent:
 
     def restart_asked(self, now: float, event: RestartAsked, ledger: Ledger) -> AnswerRestart:
         """SMF's own restarts follow the rules of ours. In a group that stops the permit is refused anyhow."""
-        group, resource, refusal = event.group, event.resource, ""
+        group = event.group
+        resource = event.resource
+        refusal = ""
         if suspended(ledger.upkeep, group) is not None or resource in parts(ledger.upkeep, group):
             refusal = SUSPENDED
         elif self._has(group, resource) and not self.stopping(group) \
@@ -241,14 +248,16 @@ class Agent:
         return [effect for group in groups for effect in self._tend(now, group, ledger, may_start)]
 
     def _tend(self, now: float, group: str, ledger: Ledger, may_start: bool) -> List[Effect]:
-        one, entry = self.local.get(group), ledger.groups.get(group, NEW)
+        one = self.local.get(group)
+        entry = ledger.groups.get(group, NEW)
         if one is not None and one.state == KEPT:
             return []                                   # what is heard of it now counts when it is online again
         if one is None or one.state != "online" or group not in self._cluster.groups:
             self._note_explanation(now, group, False)
             self._ills.forget(group)
             return []
-        configured, host_faults = self._cluster.groups[group], self._ills.host_faults(group)
+        configured = self._cluster.groups[group]
+        host_faults = self._ills.host_faults(group)
         needed = dependencies.first_failing(configured, ledger)
         self._note_explanation(now, group, bool(host_faults or needed))
         right = may_start and entry.state == ONLINE and entry.is_with(self.name, self.boot_id) \

@@ -96,7 +96,8 @@ def _may_disturb(group: Group, load: Load) -> bool:
 def _fit(party: List[Group], order: Sequence[str], reason: str, nodes: Nodes, load: Load,
          ledger: Ledger) -> Optional[Choice]:
     """The first node with room for all of the party; else the one where making room costs least."""
-    group, partners = party[0], tuple(one.name for one in party[1:])
+    group = party[0]
+    partners = tuple(one.name for one in party[1:])
     full = []
     for node in order:
         if node in nodes.down or objections.unable(group, node, nodes, ledger) \

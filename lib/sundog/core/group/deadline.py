@@ -18,5 +18,6 @@ class Standing:
         first = not self._told and agent.known and not agent.active and not agent.unsure
         if at == self.at and not first:
             return []
-        self.at, self._told = at, True
+        self.at = at
+        self._told = True
         return [SetDeadline(at)]

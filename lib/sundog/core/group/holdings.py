@@ -68,7 +68,8 @@ def released(name: str, beat: Beat, cluster: Cluster, ledger: Ledger) -> GroupEn
 
     It keeps the records of those that another group gets, until `followed` has passed them on.
     """
-    entry, group = ledger.groups[name], cluster.groups.get(name)
+    entry = ledger.groups[name]
+    group = cluster.groups.get(name)
     if group is None or entry.holds == group.holds or cluster.digest != ledger.config_digest:
         return entry
     gone = set(entry.holds) - set(group.holds)

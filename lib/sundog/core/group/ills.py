@@ -120,7 +120,8 @@ class Ills:
 
     def take_restart(self, now: float, group: Group, resource: str) -> bool:
         """Count a restart that SMF makes by itself. False: none is left."""
-        steps, of = recovery.steps(group, resource, ""), (group.name, resource)
+        steps = recovery.steps(group, resource, "")
+        of = (group.name, resource)
         young = self._recent_restarts(now, of, steps)
         if len(young) >= steps.restarts:
             return False

@@ -75,7 +75,8 @@ class Load:
 
     def share(self, node: str, amounts: Mapping[str, float]) -> float:
         """The part of a node that these amounts take, in the unit where it is largest."""
-        capacity, largest = self.capacity[node], 0.0
+        capacity = self.capacity[node]
+        largest = 0.0
         for unit, amount in amounts.items():
             part = amount and amount / (capacity.get(unit) or self._total(unit))
             if part > largest:
@@ -90,7 +91,8 @@ class Load:
 
     def using(self, node: str, coming: Iterable[Group] = (), going: Iterable[str] = ()) -> Dict[str, float]:
         """What would be in use there."""
-        used, here = dict(self.used[node]), self.on[node]
+        used = dict(self.used[node])
+        here = self.on[node]
         changes = [(group, 1) for group in coming if group.name not in here] + [(self.groups[one], -1) for one in going]
         for group, sign in changes:
             for unit, amount in group.rules.uses.items():
@@ -110,7 +112,8 @@ class Load:
 
     def _spare(self, coming: Sequence[Group], node: str, going: Collection[str]) -> Dict[str, float]:
         """What would be left of each limited unit that the coming groups use."""
-        capacity, used = self.capacity[node], self.used[node]
+        capacity = self.capacity[node]
+        used = self.used[node]
         spare: Dict[str, float] = {}
         for group in coming:
             counted = group.name in self.on[node]
@@ -130,7 +133,8 @@ class Load:
         """
         if self.objection(coming, node, may_stop) is not None:
             return None
-        apart, spare = {name for group in coming for name in group.rules.apart}, self._spare(coming, node, may_stop)
+        apart = {name for group in coming for name in group.rules.apart}
+        spare = self._spare(coming, node, may_stop)
         going = []
         for name in sorted(may_stop, key=lambda name: self._worth(name, node), reverse=True):
             uses = self.groups[name].rules.uses

@@ -10,7 +10,8 @@ from sundog.core.ledger.ledger import NEW, GroupEntry, Ledger
 
 #: The ledger must fit into a quorum disk's slot, even when all groups have failed. It has room for so many devices,
 #: less some for each group.
-_ROOM, _ROOM_PER_GROUP = 4000, 7
+_ROOM = 4000
+_ROOM_PER_GROUP = 7
 
 
 class Observations:

@@ -35,7 +35,9 @@ class Applicants:
     """
 
     def __init__(self, node: str, boot_id: str, patience_s: float) -> None:
-        self._node, self._boot_id, self._patience_s = node, boot_id, patience_s
+        self._node = node
+        self._boot_id = boot_id
+        self._patience_s = patience_s
         self._asked: List[Tuple[float, PermitAsked]] = []
 
     def ask(self, now: float, event: PermitAsked) -> None:
@@ -44,10 +46,12 @@ class Applicants:
     def answers(self, now: float, ledger: Ledger, lease_until: Optional[float],
                 stopping: Callable[[str], bool]) -> List[Effect]:
         """What can be said now. `lease_until`: None, when there has been no lease yet for this ledger."""
-        asked, self._asked = self._asked, []
+        asked = self._asked
+        self._asked = []
         effects: List[Effect] = []
         for patient_until, event in asked:
-            entry, stops = ledger.groups.get(event.group, GroupEntry()), stopping(event.group)
+            entry = ledger.groups.get(event.group, GroupEntry())
+            stops = stopping(event.group)
             refusal = objection(now, self._node, self._boot_id, entry, lease_until, stops)
             if refusal is None:
                 effects.append(AnswerPermit(event.ask, permit(event.group, self._node, entry)))

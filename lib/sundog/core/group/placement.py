@@ -15,7 +15,9 @@ from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, GroupEntry
 from sundog.core.ledger.upkeep import held
 
 #: The verdicts on nodes that could run a group. They travel between nodes and programs compare them, so they are codes.
-CHOSEN, FITS, FITS_LATER = "chosen", "fits", "fits, but a preferred node may join yet"
+CHOSEN = "chosen"
+FITS = "fits"
+FITS_LATER = "fits, but a preferred node may join yet"
 FITTING = (CHOSEN, FITS, FITS_LATER)
 
 

@@ -68,7 +68,8 @@ def failed(entry: GroupEntry, node: str, finding: Cause, ran: bool = False,
 
 def within_room(ledger: Ledger) -> Ledger:
     """Drop the details of the failures for which the ledger has no room. The owner's journal has them all."""
-    room, changed = _ROOM_FOR_DETAILS, {}
+    room = _ROOM_FOR_DETAILS
+    changed = {}
     for name, entry in ledger.groups.items():
         room -= sum(len(one.finding.detail) for one in entry.failures)
         if room < 0 and entry.failures:

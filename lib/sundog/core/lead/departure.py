@@ -22,7 +22,8 @@ from sundog.core.vote import electorate, voters
 
 #: `digest` names the nodes that leave, with commas. For DEPART, `node` and `voters` are as for requests.MEMBERS, and
 #: `group` names the groups that the change stops anyway. STAY ends the departure at once.
-DEPART, STAY = "depart", "stay"
+DEPART = "depart"
+STAY = "stay"
 OPS = (DEPART, STAY)
 _EXPIRES_AFTER_S = 15.0
 _LEAVES = "it leaves the cluster"
@@ -51,7 +52,8 @@ def carry_out(ask: Ask, view: View, draft: Draft, nodes: placement.Nodes, presen
 
     `refused`: what the caller has found against the configuration without these nodes.
     """
-    ledger, going = draft.ledger, [node for node in ask.digest.split(",") if node]
+    ledger = draft.ledger
+    going = [node for node in ask.digest.split(",") if node]
     before = next((one for node, one in current(view, ledger).items() if node in going), None)
     for node in going:
         view.departures.pop(node, None)
@@ -120,7 +122,8 @@ def _vote_obstacle(ask: Ask, going: Sequence[str], view: View, ledger: Ledger,
 
 def _group_obstacle(moving: List[str], view: View, staying: placement.Nodes, ledger: Ledger) -> Optional[Outcome]:
     for name in moving:
-        entry, group = ledger.groups[name], view.cluster.groups.get(name)
+        entry = ledger.groups[name]
+        group = view.cluster.groups.get(name)
         if entry.state == STOP_FAILED:
             return Outcome(ledger, False, f"group {name} failed to stop on {entry.owner}: {entry.why}",
                            f"remove the cause, and run 'sundog group clear {name}'")

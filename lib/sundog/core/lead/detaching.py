@@ -13,7 +13,8 @@ from sundog.core.ledger.upkeep import held
 from sundog.core.member import join
 
 #: Both name the node, its boot as `digest`, and `words`.
-DETACH, ATTACH = "detach", "attach"
+DETACH = "detach"
+ATTACH = "attach"
 OPS = (DETACH, ATTACH)
 
 

@@ -9,7 +9,9 @@ from sundog.core.ledger.ledger import Ledger, Member
 from sundog.core.member.membership import NEVER
 from sundog.core.vote import voters
 
-FENCE, FORCED, CONFIRM = "fence", "fence-forced", "fence-confirm"
+FENCE = "fence"
+FORCED = "fence-forced"
+CONFIRM = "fence-confirm"
 OPS = (FENCE, FORCED, CONFIRM)
 
 
@@ -30,7 +32,8 @@ def _no(draft: Draft, text: str, remedy: str) -> Outcome:
 
 def _confirm(ask: Ask, view: View, draft: Draft) -> Outcome:
     """An operator says that the node is off. Not believed of one that is heard, and only where something waits."""
-    node, member = ask.node, draft.ledger.members[ask.node]
+    node = ask.node
+    member = draft.ledger.members[ask.node]
     doubt = alive(view, draft.ledger, node, member)
     if doubt is not None:
         return _no(draft, doubt, "switch it off first; then confirm it again")
@@ -42,7 +45,8 @@ def _confirm(ask: Ask, view: View, draft: Draft) -> Outcome:
 
 
 def _fence(ask: Ask, view: View, draft: Draft) -> Outcome:
-    node, member = ask.node, draft.ledger.members[ask.node]
+    node = ask.node
+    member = draft.ledger.members[ask.node]
     if node not in view.cluster.fence:
         return _no(draft, f"{node} has no fence device", f"name one under fence.{node} of the configuration")
     if node == view.me:

@@ -121,7 +121,8 @@ def _of_living(view: View, draft: Draft, node: str, member: Member, awaited: boo
 
 def refute(view: View, draft: Draft, node: str, member: Member) -> None:
     """A device that says "off" of a node that goes on speaking is another host's: its word is forgotten."""
-    course, heard_at = view.proofs.course(node, member.boot_id), view.peers.spoke_at(node, member.boot_id)
+    course = view.proofs.course(node, member.boot_id)
+    heard_at = view.peers.spoke_at(node, member.boot_id)
     if course.over and not course.barred and heard_at > course.at + view.cluster.timing.timeout_s / 2:
         said = f"{course.said}, but {node} is heard: is it {node}'s device?"
         draft.refuted[by_boot.key(node, member.boot_id)] = said
@@ -131,14 +132,15 @@ def refute(view: View, draft: Draft, node: str, member: Member) -> None:
 def _of_deposed(view: View, draft: Draft, node: str, member: Member, said: Optional[str]) -> None:
     """Free what the boot has if it is over, or tell what that waits for. `said`: an operator's word that it is."""
     refute(view, draft, node, member)
-    course, timing = view.proofs.course(node, member.boot_id), view.cluster.timing
+    course = view.proofs.course(node, member.boot_id)
+    timing = view.cluster.timing
     if join.has_yet_to_say(view.now, node, draft.ledger, view.peers, timing):
         return                              # what a later boot has been stopping was told to another leader
     if said is None and course.over and not course.barred \
             and view.now < view.peers.spoke_at(node, member.boot_id) + timing.timeout_s / 2:
         return                              # it was deposed since it does not hear; if it is off it falls silent now
-    has, stops = draft.ledger.held(node, member.boot_id), \
-        join.stops(view.now, node, draft.ledger, view.peers, timing)
+    has = draft.ledger.held(node, member.boot_id)
+    stops = join.stops(view.now, node, draft.ledger, view.peers, timing)
     if said is None and runs_detached(node, member.boot_id, draft.ledger, view.proofs):
         has = {}                            # its silence frees nothing, and is no reason to fence it
     waits, over = _end_of(view, draft.ledger, node, member, said, bool(stops))
@@ -157,7 +159,8 @@ def _of_deposed(view: View, draft: Draft, node: str, member: Member, said: Optio
 def _end_of(view: View, ledger: Ledger, node: str, member: Member, said: Optional[str],
             stops: bool) -> Tuple[Optional[Cause], Cause]:
     """What keeps a deposed boot from being over, or None, and why it is. `stops`: a later one says what it stops."""
-    course, beat = view.proofs.course(node, member.boot_id), view.peers.peers[node].beat if stops else None
+    course = view.proofs.course(node, member.boot_id)
+    beat = view.peers.peers[node].beat if stops else None
     waits = None if said is not None else objection(node, member.boot_id, view.cluster, view.proofs)
     ended = codes.NODE_BARRED if course.barred else codes.NODE_OFF
     if waits is not None and beat is not None and _follows(node, member, beat, ledger):

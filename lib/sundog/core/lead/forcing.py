@@ -23,8 +23,11 @@ LISTEN = 2
 #: The same where the votes that answer are a majority, so that an election may still succeed.
 LISTEN_WITH_MAJORITY = 10
 
-HAS_QUORUM, EARLIER_VERSION, LISTENING, STILL_HEARD, HOLDS_LEASE = \
-    "has-quorum", "earlier-version", "listening", "still-heard", "holds-lease"
+HAS_QUORUM = "has-quorum"
+EARLIER_VERSION = "earlier-version"
+LISTENING = "listening"
+STILL_HEARD = "still-heard"
+HOLDS_LEASE = "holds-lease"
 
 
 @dataclass(frozen=True)

@@ -69,7 +69,8 @@ class Fork:
         self.configured(cluster)
 
     def configured(self, cluster: Cluster) -> None:
-        self._order, self._policy = tuple(cluster.nodes), cluster.on_double_owner
+        self._order = tuple(cluster.nodes)
+        self._policy = cluster.on_double_owner
 
     def view(self, absent: bool) -> View:
         return View(absent, self.doubled, self.answering if absent else {})
@@ -112,7 +113,8 @@ class Fork:
         self.doubled = frozenset(name for name in self.doubled
                                  if ledger.groups.get(name, GroupEntry()).wanted != OFFLINE)
         if not ledger.alone:
-            self._told, self.found = False, ()
+            self._told = False
+            self.found = ()
 
 
 def settled(ledger: Ledger, me: str, view: View) -> Ledger:

@@ -39,10 +39,14 @@ class Leadership:
 
     def __init__(self, now: float, me: str, ballot: Ballot, led_at: float, asking: Asking,
                  early: List[Waiting], out: List[Effect]) -> None:
-        self.me, self.ballot, self.elected_at, self.led_at = me, ballot, now, led_at
+        self.me = me
+        self.ballot = ballot
+        self.elected_at = now
+        self.led_at = led_at
         self.dirty = True                               # something has happened that may change the plan
         self.plan_at = now
-        self._asking, self._out = asking, out
+        self._asking = asking
+        self._out = out
         self._asks: Dict[str, Tuple[str, Ask]] = {}
         self.questions: List[Tuple[str, Ask]] = []      # those that need no plan, each with its node
         self._load: Optional[Tuple[Cluster, Load]] = None
@@ -51,9 +55,13 @@ class Leadership:
         self._awaited: Dict[str, float] = {}            # node -> when it last beat to us, or was told to
         self._unanswered = early                        # heartbeats that have yet to get their leases
         self._learned: recovery.Learned = {}
-        self.proofs, self._holdups, self._tours, self._retries = Proofs(), Holdups(), Holdups(), Holdups()
+        self.proofs = Proofs()
+        self._holdups = Holdups()
+        self._tours = Holdups()
+        self._retries = Holdups()
         self._chosen: Dict[str, Tuple[int, float]] = {}
-        self._evidence, self._repaired = Stopwatch(), Stopwatch()
+        self._evidence = Stopwatch()
+        self._repaired = Stopwatch()
         self._retimed_at = now
         self._cold_start = ColdStart()
         self._departures: Dict[str, Departure] = {}
@@ -109,7 +117,8 @@ class Leadership:
             self.dirty = True
 
     def answer_questions(self, view: View, ledger: Ledger) -> None:
-        asked, self.questions = self.questions, []
+        asked = self.questions
+        self.questions = []
         self._answer([(origin, plan.standbys(view, ledger, ask)) for origin, ask in asked])
 
     def _answer(self, answers: List[Tuple[str, Told]]) -> None:
@@ -163,7 +172,8 @@ class Leadership:
         self.dirty = True
         if after.timeouts != before.timeouts:
             self._retimed_at = now
-        pending, self._pending = self._pending, None
+        pending = self._pending
+        self._pending = None
         self._out += changes.lines(before, after)
         if pending is not None and pending.ledger == after:
             self._answer(pending.answers)

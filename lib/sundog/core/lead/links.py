@@ -16,7 +16,10 @@ Way = Tuple[str, str]                   # peer, link
 _TURNS = 3                              # greetings that must have been missed
 _LOOKS = 4                              # within L
 
-UP, LOST, DOWN, UNHEARD = "up", "lost", "down", "never"
+UP = "up"
+LOST = "lost"
+DOWN = "down"
+UNHEARD = "never"
 
 
 class Watch:
@@ -27,7 +30,8 @@ class Watch:
         self._began_at: Optional[float] = None
         self._look_at = NEVER
         self._turn = 0
-        self._links, self._nodes = cluster.links, cluster.nodes
+        self._links = cluster.links
+        self._nodes = cluster.nodes
         self._removed: Set[str] = set()
         self.follow(cluster)
 
@@ -37,7 +41,8 @@ class Watch:
                                                for name, node in self._nodes.items()):
             self._began_at = None                       # the peers need time to take a new link into use
         self._removed = {*self._removed, *self._links} - {*cluster.links, *cluster.holders}
-        self._links, self._nodes = cluster.links, cluster.nodes
+        self._links = cluster.links
+        self._nodes = cluster.nodes
         self.ways: Mapping[str, Tuple[str, ...]] = {
             node: paths.shared(cluster, self.me, node) for node in cluster.nodes if node != self.me}
         self._pause_s = cluster.timing.timeout_s / _LOOKS

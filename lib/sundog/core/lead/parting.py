@@ -15,7 +15,8 @@ from sundog.core.member.membership import Membership
 from sundog.core.vote import electorate, voters
 
 #: Why a node that is about to end takes no group, by groups; those in no group's nodes say it by the mark alone.
-LEAVING, MARK = "its coordinator is being stopped", "/leaves"
+LEAVING = "its coordinator is being stopped"
+MARK = "/leaves"
 #: What such a node asks for when it has nothing left to stop. The answer's text says what it has to wait for.
 RETIRE = "retire"
 #: Who is told to end within so many seconds of another ends with it: the votes stay as they are, for the next start.
@@ -38,7 +39,8 @@ def _owners(view: View, ledger: Ledger) -> Set[str]:
 
 def _has_disarmed(view: View, node: str, ledger: Ledger) -> bool:
     """A detached node needs its lease until it has learned that it is detached."""
-    beat, one = view.peers.peers[node].beat, ledger.detached[node]
+    beat = view.peers.peers[node].beat
+    one = ledger.detached[node]
     return beat is None or not ledger.members[node].joined \
         or (beat.incarnation == one.incarnation and beat.version >= one.version)
 

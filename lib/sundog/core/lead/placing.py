@@ -40,7 +40,8 @@ def place(view: View, draft: Draft, nodes: placement.Nodes) -> None:
 
 def _barred(view: View, draft: Draft, due: List[Group]) -> Dict[str, Cause]:
     """Group -> why it must not start on any node."""
-    groups, ledger = view.cluster.groups, draft.ledger
+    groups = view.cluster.groups
+    ledger = draft.ledger
     # No configuration gives one thing to two groups: only entries that differ from ours can have what another needs.
     differing = replace(ledger, groups={name: entry for name, entry in ledger.groups.items()
                                         if entry.holds and (name not in groups or entry.holds != groups[name].holds)})

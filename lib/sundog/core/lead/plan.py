@@ -76,7 +76,8 @@ def make(view: View, ledger: Ledger, asks: Mapping[str, Tuple[str, Ask]], learne
     _note_releases(view, draft)
     strays.follow(view, draft, ledger)
     draft.ledger = manual.held_back(view.cluster, draft.ledger, set())
-    nodes, before = nodes_seen(view, draft.ledger), draft.ledger
+    nodes = nodes_seen(view, draft.ledger)
+    before = draft.ledger
     for origin, ask in asks.values():
         outcome = _carry_out(view, draft, ask, nodes, present)
         if outcome.ledger is not draft.ledger:
@@ -200,7 +201,8 @@ def _too_early(view: View, ledger: Ledger, ask: Ask) -> Optional[requests.Outcom
     """
     if ledger.format >= formats.SECOND:
         return None
-    nodes, gone = ask.node.split(","), requests.gone(ask.node, ledger)
+    nodes = ask.node.split(",")
+    gone = requests.gone(ask.node, ledger)
     comes = any(name not in ledger.members for name in nodes)
     old = [node for node, newest in _formats(view).items() if newest < formats.SECOND and node in ledger.members
            and (ledger.members[node].joined or (comes and node not in gone))]
@@ -309,7 +311,8 @@ def _vote(view: View, draft: Draft, present: electorate.Present) -> electorate.P
                       passive=frozenset(view.cluster.holders), nodes=frozenset(view.cluster.nodes))
     step = electorate.step(draft.ledger, departure.wanted_voters(view, draft.ledger), present)
     draft.said += parting.told(draft.ledger, step.ledger, present.parting)
-    draft.ledger, draft.waits = step.ledger, step.waits
+    draft.ledger = step.ledger
+    draft.waits = step.waits
     return replace(present, waits=step.waits)
 
 
@@ -367,7 +370,8 @@ def _follow_reports(view: View, draft: Draft) -> None:
         peer = view.peers.peers.get(entry.owner) if entry.owner is not None else None
         if peer is None or peer.beat is None or entry.state == OFFLINE or peer.beat.boot_id != entry.boot_id:
             continue
-        report, current = peer.beat.groups.get(group), peer.beat.version == draft.ledger.version
+        report = peer.beat.groups.get(group)
+        current = peer.beat.version == draft.ledger.version
         if report is not None:
             entry = mirrors.recorded(entry, report, draft.ledger) if report.devices else entry
             resets = moves.fences(view.cluster.recovery.on_stop_failed)

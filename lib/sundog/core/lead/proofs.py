@@ -70,7 +70,8 @@ class Proofs:
 
     def done(self, now: float, event: FenceDone, timeout_s: float) -> None:
         """The devices have answered: for good, or to be asked again after a pause that doubles from L up to 30 s."""
-        boot, before = key(event.node, event.boot_id), self.course(event.node, event.boot_id)
+        boot = key(event.node, event.boot_id)
+        before = self.course(event.node, event.boot_id)
         self.ordered.discard(boot)
         pause_s = min(timeout_s * 2 ** min(before.tries, 10), _LONGEST_PAUSE_S)
         self.courses[boot] = Course(before.tries + 1, False, now + pause_s, before.over or event.ok,

@@ -49,7 +49,8 @@ def _report(view: View, group: str, entry: GroupEntry) -> Optional[GroupReport]:
 
 
 def _relieved(view: View, draft: Draft, group: Group, nodes: placement.Nodes, report: GroupReport) -> GroupEntry:
-    entry, cure = draft.entry(group.name), report.cure or MOVE
+    entry = draft.entry(group.name)
+    cure = report.cure or MOVE
     finding = report.finding
     assert entry.owner is not None
     if entry.probation:
@@ -64,7 +65,8 @@ def _relieved(view: View, draft: Draft, group: Group, nodes: placement.Nodes, re
     steps = recovery.steps(group, finding.resource, finding.monitor)
     target, because = _elsewhere(draft, group, entry, finding.resource, steps, nodes, host_fault)
     if target is not None and entry.is_unhealthy and view.tours.waits(view.now, tour(group.name, host_fault)):
-        target, because = None, "it was ill wherever it went, so that it waits longer each time before it moves"
+        target = None
+        because = "it was ill wherever it went, so that it waits longer each time before it moves"
     if target is not None and cure == RESET:
         because = _cost_of_reset(view, draft, group, entry, nodes)
         target = None if because else target
@@ -110,7 +112,8 @@ def _cost_of_reset(view: View, draft: Draft, group: Group, entry: GroupEntry, no
     if fence_requests.costs_majority(view, draft.ledger, entry.owner or ""):
         return f"only a reset of {entry.owner} would help, and without it no majority of votes is left"
     for name, other in draft.ledger.held(entry.owner or "", entry.boot_id).items():
-        report, configured = _report(view, name, other), view.cluster.groups.get(name)
+        report = _report(view, name, other)
+        configured = view.cluster.groups.get(name)
         if name == group.name or (report is not None and report.cure == RESET):
             continue
         if configured is None or all(node == entry.owner or placement.objection(configured, node, nodes, draft.ledger)

@@ -103,7 +103,8 @@ def _follow_failure(view: View, draft: Draft, chosen: Ledger, group: Group, old:
 
 def _recheck(view: View, ledger: Ledger, group: str, failure: Failure) -> Optional[Recheck]:
     """What the present boot of the node has found since this very failure."""
-    peer, member = view.peers.peers.get(failure.node), ledger.members.get(failure.node)
+    peer = view.peers.peers.get(failure.node)
+    member = ledger.members.get(failure.node)
     if peer is None or peer.beat is None or member is None or not member.joined or peer.beat.boot_id != member.boot_id:
         return None
     recheck = peer.beat.rechecks.get(group)
@@ -111,7 +112,8 @@ def _recheck(view: View, ledger: Ledger, group: str, failure: Failure) -> Option
 
 
 def _has_booted(node: str, before: Ledger, after: Ledger) -> bool:
-    old, new = before.members.get(node), after.members.get(node)
+    old = before.members.get(node)
+    new = after.members.get(node)
     return new is not None and (old is None or old.boot_id != new.boot_id)
 
 

@@ -16,7 +16,8 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.vote import electorate, voters
 
 #: `node` names the node, and `digest` is the configuration version that the asker knows. CHECK changes nothing.
-REPLACE, CHECK = "replace-node", "replace-node-check"
+REPLACE = "replace-node"
+CHECK = "replace-node-check"
 OPS = (REPLACE, CHECK)
 
 

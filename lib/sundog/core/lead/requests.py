@@ -24,7 +24,9 @@ VACATE = "vacate"
 FITNESS = "fitness"
 #: One request for many groups, in one change of the ledger: its `group` and `node` name them in turn, with commas.
 EACH = {"offline-each": "offline", "online-each": "online", "clear-each": "clear"}
-_OFFLINE, _MOVE, _LEAVE = ("offline", "offline-anyway"), ("move", "move-anyway"), ("leave-gently", "leave")
+_OFFLINE = ("offline", "offline-anyway")
+_MOVE = ("move", "move-anyway")
+_LEAVE = ("leave-gently", "leave")
 
 
 @dataclass(frozen=True)
@@ -111,7 +113,8 @@ def _apply(ask: Ask, ledger: Ledger, present: electorate.Present) -> Outcome:
     if is_forgetful(ask, ledger, present):
         return Outcome(ledger, False, "none of its vote holders votes now, and a new node could begin a second cluster "
                        "with them", "change who votes when every node has been in the cluster: sundog node list")
-    version, ledger = ledger.config_version + 1, holdings.extended(extends, ledger)
+    version = ledger.config_version + 1
+    ledger = holdings.extended(extends, ledger)
     return Outcome(replace(holdings.changes(changed, without(gone(ask.node, ledger), ledger)), config_version=version,
                            config_digest=ask.digest), True, f"configuration {version} is accepted")
 

@@ -14,7 +14,8 @@ from sundog.core.ledger.frames import Ask
 from sundog.core.ledger.ledger import Ledger, shortened
 from sundog.core.ledger.timeouts import Stretch, Timeouts, factor, subject
 
-STRETCH, UNSTRETCH = "stretch", "unstretch"
+STRETCH = "stretch"
+UNSTRETCH = "unstretch"
 OPS = (STRETCH, UNSTRETCH)
 _LONGEST = 100                          # characters of a reason
 
@@ -45,7 +46,8 @@ def carry_out(ask: Ask, cluster: Cluster, ledger: Ledger) -> Outcome:
 
 def _end(ask: Ask, ledger: Ledger) -> Outcome:
     """`digest`: the end that has passed; a stretch that was ordered since does not end with it."""
-    old, what = ledger.stretches.get(ask.group), f"group {ask.group}" if ask.group else "the cluster"
+    old = ledger.stretches.get(ask.group)
+    what = f"group {ask.group}" if ask.group else "the cluster"
     if old is None or ask.digest not in ("", str(old.until)):
         return Outcome(ledger, True, f"no stretch is set for {what}")
     left = {name: one for name, one in ledger.stretches.items() if name != ask.group}
@@ -54,7 +56,8 @@ def _end(ask: Ask, ledger: Ledger) -> Outcome:
 
 def follow(view: View, draft: Draft, chosen: Ledger, agreed: bool, away: bool) -> None:
     """Take the next step. `agreed`: every member has the chosen configuration; `away`: some node is no member."""
-    ledger, own_s = draft.ledger, view.configured_s
+    ledger = draft.ledger
+    own_s = view.configured_s
     current = view.cluster.digest == ledger.config_digest
     if current and ledger.stretches:
         ledger = replace(ledger, stretches={name: one for name, one in ledger.stretches.items()

@@ -20,7 +20,8 @@ from sundog.core.ledger.ledger import Ledger, Stray
 #: Timeouts of silence after which a node's strays are forgotten. A coordinator restarts within that time.
 EXPIRES_AFTER = 3
 #: Limits on the size of the ledger. Placement only needs to tell one node from several.
-_NODES_PER_GROUP, _TEXTS = 2, 32
+_NODES_PER_GROUP = 2
+_TEXTS = 32
 
 
 def follow(view: View, draft: Draft, chosen: Ledger) -> None:
@@ -46,7 +47,8 @@ def follow(view: View, draft: Draft, chosen: Ledger) -> None:
 
 def current_reports(view: View, ledger: Ledger, node: str) -> Optional[Tuple[StrayReport, ...]]:
     """Return the strays that the node's present boot reports, or None if this leader has no current report."""
-    peer, boot_id = view.peers.peers.get(node), ledger.members[node].boot_id
+    peer = view.peers.peers.get(node)
+    boot_id = ledger.members[node].boot_id
     if peer is None or peer.beat is None or peer.beat.boot_id != boot_id:
         return None
     if peer.beat.strays and (view.proofs.over(node, boot_id) or has_expired(view, ledger, node)):
@@ -62,7 +64,8 @@ def has_expired(view: View, ledger: Ledger, node: str) -> bool:
 
 def is_kept(view: View, draft: Draft, chosen: Ledger, group: str, stray: Stray) -> bool:
     """Does a record stand although its node has no current report?"""
-    member, before = draft.ledger.members.get(stray.node), chosen.members.get(stray.node)
+    member = draft.ledger.members.get(stray.node)
+    before = chosen.members.get(stray.node)
     if member is None or before is None or member.boot_id != before.boot_id \
             or view.proofs.over(stray.node, member.boot_id):
         return False

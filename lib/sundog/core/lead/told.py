@@ -138,8 +138,10 @@ def _group(name: str, entry: GroupEntry) -> Journal:
         return _line("SUSPENDED-DOWN", "error", f"group {name} is down, and stays so: {entry.why}", name, entry)
     code, severity, text = _SAID[entry.state]
     if entry.state == STARTING and entry.force:
-        code, severity = "TAKEOVER", "warning"
+        code = "TAKEOVER"
+        severity = "warning"
     if entry.state == STOPPING and entry.target:
-        code, text = "MOVE", "moves from {owner} to {target}"
+        code = "MOVE"
+        text = "moves from {owner} to {target}"
     said = text.format(owner=entry.owner, target=entry.target)
     return _line(code, severity, f"group {name} {said}: {entry.why}", name, entry)

@@ -18,7 +18,8 @@ from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, STOPPING, Group
 from sundog.core.ledger.upkeep import CLUSTER, Upkeep, done, drained, held, key, subject, suspended
 
 #: Of a node if the request names one, else of a group, else of the cluster.
-SUSPEND, RESUME = "suspend", "resume"
+SUSPEND = "suspend"
+RESUME = "resume"
 OPS = (SUSPEND, RESUME)
 TOO_EARLY = ("not every host has shown yet that its version of Sundog knows of maintenance",
              "upgrade those that 'sundog log' names with FORMAT-WAITS; after a start it takes a few seconds")
@@ -41,7 +42,8 @@ def carry_out(ask: Ask, cluster: Cluster, ledger: Ledger, nodes: placement.Nodes
     if busy:
         return Outcome(ledger, False, f"{', '.join(busy)}: on its way, and would stay down",
                        "try again when it is online; or 'sundog group offline' it first")
-    new, old = _said(ask.voters), ledger.upkeep.get(name)
+    new = _said(ask.voters)
+    old = ledger.upkeep.get(name)
     replaced = f"; this replaces: {old}" if old is not None and str(old) != str(new) else ""
     return Outcome(replace(ledger, upkeep={**ledger.upkeep, name: new}), True,
                    f"{subject(name)} is {done(name)}: {new}{replaced}")

@@ -15,7 +15,9 @@ from sundog.core.ledger.frames import Ask
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
 
 STOPPED = "stopped"
-STOP, STOP_ANYWAY, START = "stop-cluster", "stop-cluster-anyway", "start-cluster"
+STOP = "stop-cluster"
+STOP_ANYWAY = "stop-cluster-anyway"
+START = "start-cluster"
 OPS = (STOP, STOP_ANYWAY, START)
 
 

@@ -55,5 +55,6 @@ def as_known(records: Mapping[str, PoolDevices]) -> Dict[str, str]:
 
 def from_known(known: Mapping[str, str], thing: str) -> PoolDevices:
     """The reverse of `as_known`, for one pool. `current` is empty if the pool has no record."""
-    current, accepted = known.get(f"current {thing}"), known.get(f"accepted {thing}")
+    current = known.get(f"current {thing}")
+    accepted = known.get(f"accepted {thing}")
     return PoolDevices(tuple(current.split(",")) if current else (), 0, tuple(accepted.split(",")) if accepted else ())

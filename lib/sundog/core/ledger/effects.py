@@ -108,7 +108,8 @@ class AnswerPermit:
 
 
 #: Why SMF may not restart a resource: it is suspended; its `recovery.restarts` are used up.
-SUSPENDED, USED_UP = "suspended", "used-up"
+SUSPENDED = "suspended"
+USED_UP = "used-up"
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,9 @@ from sundog.core.ledger.devices import PoolDevices
 from sundog.core.ledger.frames import Block, Body, StrayReport
 from sundog.core.ledger.ledger import Ledger
 
-RESTART, MOVE, RESET = "restart", "move", "reset"
+RESTART = "restart"
+MOVE = "move"
+RESET = "reset"
 
 
 @dataclass(frozen=True)

@@ -11,7 +11,9 @@ from typing import Any, Dict, Iterable, Mapping, TypeVar
 
 from sundog.version import VERSION
 
-FIRST, SECOND, THIRD = 1, 2, 3
+FIRST = 1
+SECOND = 2
+THIRD = 3
 NEWEST = THIRD
 #: For dataclasses.field: which format has added it. Without this it is of the first.
 IN_SECOND: Mapping[str, int] = {"format": SECOND}
@@ -19,7 +21,8 @@ IN_THIRD: Mapping[str, int] = {"format": THIRD}
 
 #: Among what a heartbeat says of groups that cannot run on its sender. No group has such a name, so that a leader that
 #: knows the first format alone passes it over.
-_MARK, RELEASE = "/format", "/v"
+_MARK = "/format"
+RELEASE = "/v"
 SHOWN: Mapping[str, str] = {_MARK: str(NEWEST), RELEASE: VERSION}
 
 Value = TypeVar("Value")

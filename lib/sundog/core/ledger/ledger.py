@@ -16,7 +16,11 @@ from sundog.core.ledger.generations import Forced
 from sundog.core.ledger.timeouts import Stretch, Timeouts
 from sundog.core.ledger.upkeep import Upkeep
 
-OFFLINE, STARTING, ONLINE, STOPPING, STOP_FAILED = "offline", "starting", "online", "stopping", "stop-failed"
+OFFLINE = "offline"
+STARTING = "starting"
+ONLINE = "online"
+STOPPING = "stopping"
+STOP_FAILED = "stop-failed"
 
 #: From each state, the states that one change may lead to. Takeover is any state -> OFFLINE, with the reason.
 LEGAL: Mapping[str, FrozenSet[str]] = {

@@ -8,7 +8,9 @@ from dataclasses import dataclass
 from typing import Dict, List, Mapping, Optional, Set
 
 #: Keys of Ledger.upkeep: the cluster, or one of these and a name.
-CLUSTER, _GROUP, _NODE = "", "group ", "node "
+CLUSTER = ""
+_GROUP = "group "
+_NODE = "node "
 #: One resource or monitor. Requests name it in place of a group, as in Cluster.parts.
 _PART = "part "
 

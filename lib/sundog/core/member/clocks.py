@@ -25,7 +25,8 @@ class Clocks:
     """
 
     def __init__(self, guard_s: float, window_s: float) -> None:
-        self._guard_s, self._window_s = guard_s, window_s
+        self._guard_s = guard_s
+        self._window_s = window_s
         #: Since when, by the steady clock, and the least and the most that the wall clock was ahead of it since then.
         self._since: Optional[Tuple[float, float, float]] = None
         self._last: Optional[Tuple[float, float, float]] = None         # the same, of the last look alone

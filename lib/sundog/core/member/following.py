@@ -44,16 +44,22 @@ class Following:
         if ballot < self.ballot:
             return False
         new = (leader, ballot) != (self.leader, self.ballot)
-        self.leader, self.ballot, self.seen_at = leader, ballot, now
+        self.leader = leader
+        self.ballot = ballot
+        self.seen_at = now
         return new
 
     def lead(self, ballot: Ballot, version: int) -> None:
         """We lead ourselves, with a ledger of this version: whatever was said to be newer was never chosen."""
-        self.leader, self.ballot, self._newest = None, ballot, version
+        self.leader = None
+        self.ballot = ballot
+        self._newest = version
 
     def forget_leader(self, version: int) -> None:
         """The ledger's generation is over: its leader and its grants count no more. `version`: the one to go by."""
-        self.leader, self._newest, self._current = None, version, False
+        self.leader = None
+        self._newest = version
+        self._current = False
         self._beats = {}
 
     def knows_of(self, version: int) -> None:
@@ -94,7 +100,8 @@ class Following:
             if lease_s != self.leased_by.timeout_s:
                 self.leased_by = Timing(lease_s) if lease_s else self._first
             timing = self.leased_by
-            self.leased_from, self.lease_until = sent_at, lease.until(sent_at, timing.timeout_s, timing.guard_s)
+            self.leased_from = sent_at
+            self.lease_until = lease.until(sent_at, timing.timeout_s, timing.guard_s)
         self._current = True
         self.doubtful = False
 

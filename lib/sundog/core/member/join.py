@@ -33,7 +33,8 @@ def stops(now: float, node: str, ledger: Ledger, peers: Membership, timing: Timi
 
     As `unclean`; empty when nothing is, or the node has not said anything for L.
     """
-    peer, member = peers.peers.get(node), ledger.members.get(node)
+    peer = peers.peers.get(node)
+    member = ledger.members.get(node)
     beat = None if peer is None else peer.beat
     if beat is None or (member is not None and member.boot_id == beat.boot_id) \
             or now >= peers.spoke_at(node, beat.boot_id) + timing.timeout_s:
@@ -43,7 +44,8 @@ def stops(now: float, node: str, ledger: Ledger, peers: Membership, timing: Timi
 
 def has_yet_to_say(now: float, node: str, ledger: Ledger, peers: Membership, timing: Timing) -> bool:
     """Is a boot heard that the ledger does not have, and has yet to tell this leader what is active there? For L."""
-    peer, member = peers.peers.get(node), ledger.members.get(node)
+    peer = peers.peers.get(node)
+    member = ledger.members.get(node)
     return peer is not None and peer.beat is None and any(
         now < min(at + timing.timeout_s, peers.deaf_at(node, boot_id))
         and (member is None or member.boot_id != boot_id) for boot_id, at in peer.boots.items())

@@ -103,7 +103,8 @@ class Membership:
         """What others said of themselves may be of any age: they are to say it again, within L."""
         for name, peer in self.peers.items():
             if name != but:
-                peer.beat, peer.follows_at = None, now
+                peer.beat = None
+                peer.follows_at = now
 
     def forget_ledgers(self, now: float, me: str) -> None:
         """Another generation of the ledger begins: what was said and admitted in the last one counts no more."""

@@ -50,7 +50,8 @@ class _Balancer:
         return party if all(one.name in self._free for one in party) else []
 
     def mend(self, group: Group) -> None:
-        why, party = objections.misplaced(group, self._load), self._party(group)
+        why = objections.misplaced(group, self._load)
+        party = self._party(group)
         if why and party:
             hosts = {self._load.entries[one.name].owner for one in party}
             others = sorted(placement.others(group, self._nodes, self.ledger), key=lambda node: node not in hosts)
@@ -81,7 +82,8 @@ class _Balancer:
     def _best(self, parties: List[List[Group]], source: str, target: str, sized: bool,
               level: float) -> Optional[List[Group]]:
         """The one that leaves the fuller of both nodes least full; among equals that of the lowest priority."""
-        load, options = self._load, []
+        load = self._load
+        options = []
         for number, party in enumerate(parties):
             if sized:
                 peak = max(load.share(source, load.using(source, going=[one.name for one in party])),

@@ -48,14 +48,17 @@ class _Placer:
         held = {name: whys.objection(cause) for name, cause in barred.items()}
         self._nodes = replace(nodes, load=self._load, held={**nodes.held, **held})
         self._ledger = replace(ledger, groups=self._load.entries)
-        self._barred, self._given = barred, ledger.groups
+        self._barred = barred
+        self._given = ledger.groups
 
     def turn(self, group: Group) -> Tuple[int, int, int, float]:
         rules = group.rules
         return -rules.priority, rules.depth, len(group.nodes), -self._load.share(group.nodes[0], rules.uses)
 
     def place(self, group: Group) -> None:
-        name, nodes, ledger = group.name, self._nodes, self._ledger
+        name = group.name
+        nodes = self._nodes
+        ledger = self._ledger
         entry = ledger.groups[name]
         found = choice.choose(group, nodes, ledger)
         if name in self._barred:
@@ -72,7 +75,8 @@ class _Placer:
         self._put(name, replace(self._ledger.groups[name], waits_for=()).because(cause), whys.objection(cause))
 
     def _go(self, group: Group, found: choice.Choice) -> None:
-        entries, node = self._ledger.groups, found.node
+        entries = self._ledger.groups
+        node = found.node
         leaving = [name for name in found.victims if entries[name].state != OFFLINE and entries[name].owner == node]
         for name in found.victims:
             if not self._load.leaves(name, node):

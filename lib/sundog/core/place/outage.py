@@ -13,7 +13,11 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.core.vote import voters
 from sundog.errors import ConfigProblem
 
-UP, FAILED, DOWN, CUT_OFF, NO_QUORUM = "up", "failed", "down", "cut-off", "no-quorum"
+UP = "up"
+FAILED = "failed"
+DOWN = "down"
+CUT_OFF = "cut-off"
+NO_QUORUM = "no-quorum"
 
 
 @dataclass(frozen=True)

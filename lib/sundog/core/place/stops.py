@@ -22,7 +22,8 @@ def taken_along(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> 
             and _begins_to_stop(before.groups.get(name, NEW), ledger.groups.get(name, NEW))]
     while todo:
         name = todo.pop()
-        rules, entry = groups[name].rules, ledger.groups[name]
+        rules = groups[name].rules
+        entry = ledger.groups[name]
         for other in (*rules.together, *rules.before):
             old = ledger.groups.get(other, NEW)
             if old.state not in (STARTING, ONLINE) or suspended(ledger.upkeep, other) is not None:

@@ -53,7 +53,8 @@ def unfit(nodes: Nodes, cut: Cut) -> Mapping[str, Mapping[str, str]]:
 
 def leaving(cluster: Cluster, nodes: Nodes, ledger: Ledger, cut: Cut) -> Dict[str, GroupEntry]:
     """The entries of the running groups that stop for another node."""
-    nodes, found = replace(nodes, load=Load(cluster)), {}
+    nodes = replace(nodes, load=Load(cluster))
+    found = {}
     for name, group in cluster.groups.items():
         entry = ledger.groups.get(name, NEW)
         lost = cut.get(entry.owner or "", {}).get(name)

@@ -49,7 +49,8 @@ def _host(entry: GroupEntry) -> Optional[str]:
 
 
 def _fate(before: GroupEntry, after: GroupEntry, reason: str) -> Plain:
-    was, now = _host(before), _host(after)
+    was = _host(before)
+    now = _host(after)
     if now is None:
         outcome, reason = ("homeless", reason) if after.wanted == ONLINE else ("offline", after.why)
     else:

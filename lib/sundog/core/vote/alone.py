@@ -15,8 +15,13 @@ class Alone:
 
     def __init__(self, roll: Roll, writer: Writer, peers: Membership, memories: Memories,
                  blocks: Callable[[], Mapping[str, Block]]) -> None:
-        self.name, self.arbiter = roll.name, roll.arbiter
-        self._roll, self._writer, self._peers, self._memories, self._blocks = roll, writer, peers, memories, blocks
+        self.name = roll.name
+        self.arbiter = roll.arbiter
+        self._roll = roll
+        self._writer = writer
+        self._peers = peers
+        self._memories = memories
+        self._blocks = blocks
         self.led = False                                # in this run of the daemon
         self.gave_way = False                           # to the other of two that carried on alone
         self._current = False                           # once it is so it stays so
@@ -42,8 +47,10 @@ class Alone:
     def is_current(self) -> bool:
         """Had the last leader that we know of our L, and who has our vote? Else it is silent for us, and may lead."""
         if not self._current:
-            ours, blocks = self._writer.timeout_s, self._blocks().values()
-            last, promised = paxos.newest(blocks), max(blocks, key=lambda block: block.mbal, default=None)
+            ours = self._writer.timeout_s
+            blocks = self._blocks().values()
+            last = paxos.newest(blocks)
+            promised = max(blocks, key=lambda block: block.mbal, default=None)
             self._current = (last is None or arbiter.is_shared(last.timeout_s, ours)) \
                 and (promised is None or arbiter.is_shared(promised.begun_timeout_s, ours))
             # Nodes hear each other whatever their L while the ledger has the time-outs.
@@ -70,7 +77,8 @@ class Alone:
                 writer.promised(voters.ARBITER, Promise(None, led_at, voters.PING))
         elif writer.phase == WRITING and arbiter.may_choose(writer.own.ledger, self.name, writer.committed) \
                 and self.arbiter.acknowledges(now, self._voteless()):
-            own, at = writer.own, arbiter.counts_from(now, self.arbiter.reached_at)
+            own = writer.own
+            at = arbiter.counts_from(now, self.arbiter.reached_at)
             writer.accepted(voters.ARBITER, voters.PING, Sent(at, own.mbal, own.bal, own.version))
 
     def marked(self, ledger: Ledger) -> Ledger:
@@ -89,8 +97,10 @@ class Alone:
             self.arbiter.absent = False
 
     def give_way(self, why: str) -> None:
-        self._roll.distrust, self.gave_way = why, True
+        self._roll.distrust = why
+        self.gave_way = True
 
     def go_on(self) -> None:
         """After `give_way`: there is no other ledger that could."""
-        self._roll.distrust, self.gave_way = "", False
+        self._roll.distrust = ""
+        self.gave_way = False

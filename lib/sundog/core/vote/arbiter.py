@@ -23,7 +23,10 @@ _FOUND_LATER_S = 1.0
 
 #: What a heartbeat says of the sender's vote: it has none; it has changed the ledger without the other; and has led so
 #: in this run of its daemon; or has given way to the other since.
-NONE, ALONE, LED_ALONE, GAVE_WAY = "none", "alone", "led-alone", "gave-way"
+NONE = "none"
+ALONE = "alone"
+LED_ALONE = "led-alone"
+GAVE_WAY = "gave-way"
 FORKED = (ALONE, LED_ALONE, GAVE_WAY)
 
 
@@ -69,7 +72,8 @@ class Arbiter:
     """`absent`: the other node has been silent, and has acknowledged nothing since."""
 
     def __init__(self, cluster: Cluster, me: str, peers: Membership) -> None:
-        self._me, self._peers = me, peers
+        self._me = me
+        self._peers = peers
         self.absent = False
         self.reached_at = NEVER                         # the newest round of pings that reached the targets
         self._found_by = NEVER                          # who is there is found by then, since the targets are

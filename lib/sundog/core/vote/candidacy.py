@@ -3,7 +3,9 @@ from typing import Collection, List, Sequence
 
 from sundog.config.model import Timing
 
-_STAGGER, _LONGEST_STAGGER = 0.025, 0.25    # of L: from one candidate to the next, and of the last
+# of L: from one candidate to the next, and of the last
+_STAGGER = 0.025
+_LONGEST_STAGGER = 0.25
 _AT_ONCE = 3                            # nodes that a heartbeat goes to while there is no leader
 _YIELD = 2                              # beats, for a candidate that has our promise
 _LONGEST_WAIT = 4                       # beats, after attempts that came to nothing
@@ -48,14 +50,16 @@ class Turn:
         self._alone = False                             # nobody was heard when it was time
 
     def retime(self, timing: Timing) -> None:
-        self._beat_s, self._timeout_s = timing.beat_s, timing.timeout_s
+        self._beat_s = timing.beat_s
+        self._timeout_s = timing.timeout_s
 
     def has_come(self, now: float, stagger_s: float, hears: bool) -> bool:
         """It would be time. Who hears nobody only raises ballots, and keeps others from electing one.
 
         It looks again a beat later. Those who wait for the others to be out of reach wait anew once they hear somebody.
         """
-        was_alone, self._alone = self._alone, not hears
+        was_alone = self._alone
+        self._alone = not hears
         if not hears:
             self.comes_at = now + self._beat_s - stagger_s
         elif was_alone and stagger_s > self._timeout_s:

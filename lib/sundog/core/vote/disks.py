@@ -26,7 +26,8 @@ class Disks:
         self.retime(timing)
 
     def retime(self, configured: Timing) -> None:
-        self._promise_s, self._timeout_s = configured.promise_s, configured.timeout_s
+        self._promise_s = configured.promise_s
+        self._timeout_s = configured.timeout_s
         for disk in self.by_name.values():
             self._reckon(disk)
 
@@ -58,9 +59,11 @@ class Disks:
         if disk.life != life:
             # Another partition, or one that was labelled anew: what the one before showed says nothing of it.
             disk = self.by_name[name] = Disk(life=life)
-        moved, written = [], False
+        moved = []
+        written = False
         for block in blocks:
-            writer, before = block.writer, disk.signs.get(block.writer)
+            writer = block.writer
+            before = disk.signs.get(block.writer)
             if before is None or _moved(before, block):
                 if before is not None and before.counter != block.counter:
                     moved.append(writer)
@@ -97,7 +100,8 @@ class Disks:
 
     def let_in_at(self, sets: Iterable[voters.Lives], nodes: Container[str], same_timeout: bool) -> float:
         """When enough disks let a candidate in, if all nodes do but who leads; with another L than the last, alone."""
-        at, leaders = float("-inf"), {block.writer for block in map(self._leading, self.by_name) if block is not None}
+        at = float("-inf")
+        leaders = {block.writer for block in map(self._leading, self.by_name) if block is not None}
         for one in sets:
             free = sorted(self.free_at(name) for name in one if name in self.by_name)
             needed = voters.majority(one) - sum(name in nodes and name not in leaders for name in one)

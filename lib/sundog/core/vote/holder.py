@@ -69,7 +69,8 @@ class Holder:
 
     def _accepted(self, now: float, writer: Run, request: int, block: Block) -> Blocks:
         if block.mbal == block.bal:
-            self._leader, self._at = writer, now
+            self._leader = writer
+            self._at = now
             if block.timeout_s not in (0.0, self._timing.timeout_s):
                 self._timing = Timing(block.timeout_s)
             return Blocks(request, True, (), life=self.life)

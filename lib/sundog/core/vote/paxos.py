@@ -10,7 +10,9 @@ from sundog.core.ledger.frames import NO_BALLOT, Ballot, Block
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.vote import voters
 
-IDLE, PREPARING, WRITING = "idle", "preparing", "writing"
+IDLE = "idle"
+PREPARING = "preparing"
+WRITING = "writing"
 _REMEMBERED = 64
 
 
@@ -71,7 +73,9 @@ class Writer:
     """`configured`: the set that votes while no ledger names one."""
 
     def __init__(self, name: str, configured: voters.Lives, own: Block, request: int, timeout_s: float) -> None:
-        self.name, self.configured, self.timeout_s = name, configured, timeout_s
+        self.name = name
+        self.configured = configured
+        self.timeout_s = timeout_s
         self.phase = IDLE
         self.ballot: Ballot = NO_BALLOT
         self.begun_at = 0.0
@@ -89,9 +93,13 @@ class Writer:
 
     def begin(self, now: float, ballot: Ballot) -> None:
         """Phase 1 of a new ballot."""
-        self.phase, self.ballot, self.begun_at = PREPARING, ballot, now
+        self.phase = PREPARING
+        self.ballot = ballot
+        self.begun_at = now
         self.own = replace(self.own, mbal=ballot, begun_timeout_s=self.timeout_s)
-        self.promises, self.acknowledged, self.has_ledger = {}, {}, {}
+        self.promises = {}
+        self.acknowledged = {}
+        self.has_ledger = {}
 
     @property
     def sets(self) -> Tuple[voters.Lives, ...]:

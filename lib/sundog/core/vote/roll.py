@@ -19,7 +19,11 @@ class Roll:
 
     def __init__(self, cluster: Cluster, boot: Boot, stored: Stored, peers: Membership, writer: Writer,
                  out: List[Effect]) -> None:
-        self.name, self.life, self._peers, self._writer, self._out = writer.name, stored.life, peers, writer, out
+        self.name = writer.name
+        self.life = stored.life
+        self._peers = peers
+        self._writer = writer
+        self._out = out
         self.distrust = stored.distrust or boot.distrust    # why this life never votes again
         self.ledger = stored.ledger                     # the newest that the node knows to be chosen
         self.arbiter = arbiter.Arbiter(cluster, self.name, peers)
@@ -32,7 +36,8 @@ class Roll:
         # The cluster has a configuration without this node, which stands for nothing then, nor writes to a disk.
         self.is_out = self.ledger.config_digest not in ("", cluster.digest) and self.name not in self.ledger.members
         self.arbiter.configure(cluster)
-        nodes, named = self._peers.peers, {name for one in self.electorate() for name in one}
+        nodes = self._peers.peers
+        named = {name for one in self.electorate() for name in one}
         earlier = {*self.disks.by_name, *cluster.retired}
         if self.ledger.voters:
             earlier &= named

@@ -16,7 +16,8 @@ ANY = "*"
 #: The life of a holder that has not answered yet: it has a place in the majority's reckoning, and no vote.
 NOBODY = ""
 #: The vote of two nodes' ping targets, and its only life: it keeps nothing that could be lost (arbiter.py).
-ARBITER, PING = "arbiter", "ping"
+ARBITER = "arbiter"
+PING = "ping"
 #: A life that ends so took the place of one that was lost: it counts only where the ledger names it.
 AFTER_LOSS = "+"
 

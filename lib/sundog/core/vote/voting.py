@@ -25,9 +25,14 @@ _PATIENCE_BEATS = 3
 class Voting:
     def __init__(self, cluster: Cluster, name: str, boot: Boot, stored: Stored, peers: Membership,
                  out: List[Effect]) -> None:
-        self.name, self.run, self._out, self._timing = name, (name, boot.boot_id), out, cluster.timing
+        self.name = name
+        self.run = (name, boot.boot_id)
+        self._out = out
+        self._timing = cluster.timing
         self._configured = cluster
-        self.life, self._peers, self.memories = stored.life, peers, Memories()
+        self.life = stored.life
+        self._peers = peers
+        self.memories = Memories()
         self.writer = Writer(name, voters.configured(cluster), stored.blocks.get(name, Block(name)),
                              boot.incarnation * _NUMBERS, cluster.timing.timeout_s)
         self.roll = Roll(cluster, boot, stored, peers, self.writer, out)
@@ -64,7 +69,9 @@ class Voting:
 
     def configure(self, configured: Cluster, paced: Cluster) -> None:
         """This node's configuration, and the same with the timing that is in force."""
-        self._configured, self._timing, self.writer.timeout_s = configured, paced.timing, configured.timing.timeout_s
+        self._configured = configured
+        self._timing = paced.timing
+        self.writer.timeout_s = configured.timing.timeout_s
         self.roll.configure(paced)
         self.disks.retime(configured.timing)
         self._turn.retime(paced.timing)
@@ -112,7 +119,8 @@ class Voting:
         self.highest = authority.next_ballot(voters.signature(self.name, self.life), self._seen, self.highest)
         self._seen = self.highest
         self.writer.begin(now, self.highest)
-        self._refused, self._overtaken = set(), False
+        self._refused = set()
+        self._overtaken = False
         self._round(now)
         self.alone.arbitrate(now, self.leading(now))
         self._prepared(now)
@@ -199,7 +207,8 @@ class Voting:
 
     def _look(self, now: float, name: str) -> None:
         """An idle node's beat at a passive holder."""
-        way, beat_s = self.roll.idle.get(name, watching.PULSE), self._timing.beat_s
+        way = self.roll.idle.get(name, watching.PULSE)
+        beat_s = self._timing.beat_s
         if way == watching.PULSE:
             block = self.writer.block(self.leads, self.alive)
             self._order(now, WriteDisk(name, self.writer.sending(now, block), block))
@@ -332,7 +341,8 @@ class Voting:
         if acknowledged_at is None:
             return
         if writer.chosen_version() == writer.own.version:
-            writer.confirmed, self.authority_s = writer.ballot, self._proposed_s
+            writer.confirmed = writer.ballot
+            self.authority_s = self._proposed_s
             if writer.committed != writer.own.version or not self.leads:
                 writer.committed = writer.own.version
                 self.chosen = writer.own.ledger
@@ -368,7 +378,8 @@ class Voting:
                         begun_timeout_s=self.writer.timeout_s)
         self.blocks = {} if own.ledger is None else {self.name: own}
         self._holder = Holder(now, self.blocks, self._configured.timing, self.life)
-        self.writer.own, self.writer.committed = own, own.version
+        self.writer.own = own
+        self.writer.committed = own.version
         self.memories.suspects.clear()
         self.arbiter.absent = False
         if survives or self.alone.gave_way:

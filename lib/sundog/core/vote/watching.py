@@ -13,7 +13,9 @@ from typing import Optional
 
 _HEARD_FOR_BEATS = 1.5
 
-PULSE, WATCH, WAIT = "pulse", "watch", "wait"
+PULSE = "pulse"
+WATCH = "watch"
+WAIT = "wait"
 
 
 def reads(idle: str, now: float, read_at: Optional[float], leader_seen_at: float, beat_s: float) -> bool:

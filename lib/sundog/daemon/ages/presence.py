@@ -6,7 +6,8 @@ class Presence:
     """Instants and durations are seconds of one monotonic clock."""
 
     def __init__(self, timeout_s: float, began_at: float) -> None:
-        self.timeout_s, self.began_at = timeout_s, began_at
+        self.timeout_s = timeout_s
+        self.began_at = began_at
         self._up_since: Dict[str, float] = {}
         self._last: Dict[str, float] = {}
 

@@ -33,7 +33,8 @@ class Since:
         """`late`: this host was not there when it came about."""
         if groups is self._groups:
             return
-        before, self._groups = self._groups, groups
+        before = self._groups
+        self._groups = groups
         clock = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
         rows: Dict[str, Row] = {}
         for name, entry in groups.items():

@@ -11,7 +11,8 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.solaris.run import Done, run
 
-MOST_AT_ONCE, MOST_WAITING = 3, 32
+MOST_AT_ONCE = 3
+MOST_WAITING = 32
 _LARGEST = 15 << 20
 _CHILD = (sys.executable, "-I", os.path.join(os.path.dirname(version.__file__), "launch.py"), "-m",
           "sundog.daemon.answers.child_main")
@@ -19,7 +20,9 @@ _CHILD = (sys.executable, "-I", os.path.join(os.path.dirname(version.__file__), 
 
 class Children:
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
-        self._loop, self._slots, self._calls = loop, asyncio.Semaphore(MOST_AT_ONCE), 0
+        self._loop = loop
+        self._slots = asyncio.Semaphore(MOST_AT_ONCE)
+        self._calls = 0
 
     async def call(self, function: str, limit_s: float = 25.0, **words: Any) -> Dict[str, Any]:
         """What "module:function" returns for `words`. Raises SundogError, also the function's own."""

@@ -28,7 +28,8 @@ class Pulses:
     """`node` tells what it has seen, and gets in `links.unseen` what its heartbeats are to say of it."""
 
     def __init__(self, node: Node, tell: Tell) -> None:
-        self.node, self.tell = node, tell
+        self.node = node
+        self.tell = tell
         self._look_at = NEVER
         self._due_since: Dict[str, float] = {}          # peer -> since when it should show a pulse, without a break
         self._reads_since: Dict[str, float] = {}        # link -> since when this node reads it, without a break

@@ -19,7 +19,9 @@ class Queries:
     def __init__(self, loop: asyncio.AbstractEventLoop, node: str, ask_all: AskAll,
                  is_verified: Callable[[str, Monitor], bool] = lambda group, monitor: False) -> None:
         self._is_verified = is_verified
-        self._loop, self._node, self._ask_all = loop, node, ask_all
+        self._loop = loop
+        self._node = node
+        self._ask_all = ask_all
         # Each kind has its own queue: readers of history must not hold up a comparison that decides a move.
         self._children: Dict[str, Children] = {}
 

@@ -18,14 +18,16 @@ async def quorum(daemon: Coordinator) -> Plain:
 
     Without a leader nobody knows who answers: `answered_s` is null for all.
     """
-    node, ledger = daemon.node, daemon.node.ledger
+    node = daemon.node
+    ledger = daemon.node.ledger
     leader = node.leader
     waits = ""
     heard: Dict[str, Tuple[float, str]] = {}
     if leader is not None:
         try:
             found = await daemon.request("quorum", "")
-            waits, heard = found["waits"], found["holders"]
+            waits = found["waits"]
+            heard = found["holders"]
         except NotPermitted:
             leader = None
     else:
@@ -69,7 +71,8 @@ def missed(daemon: Coordinator) -> str:
 
 
 def _outvoted(daemon: Coordinator) -> str:
-    votes, since = daemon.node.ledger.voters, daemon.loop.time() - daemon.cluster.timing.timeout_s
+    votes = daemon.node.ledger.voters
+    since = daemon.loop.time() - daemon.cluster.timing.timeout_s
     silent = [name for name in votes if name in daemon.cluster.nodes and name != daemon.name
               and max(daemon.node.heard(name).values(), default=float("-inf")) < since]
     if not silent:
@@ -107,7 +110,8 @@ def _kind(daemon: Coordinator, name: str) -> str:
 
 def _remedy(daemon: Coordinator, name: str) -> str:
     """What gives a holder whose files are older than what it acknowledged a new life."""
-    holder, cluster = daemon.disks.racks.known.get(name), daemon.cluster.name
+    holder = daemon.disks.racks.known.get(name)
+    cluster = daemon.cluster.name
     if isinstance(holder, DiskHolder):
         return f"sundog quorum init-disk {holder.on(daemon.name)} --force sundog"
     if isinstance(holder, WitnessHolder):

@@ -12,7 +12,10 @@ _ANSWER_WITHIN_S = 18.0
 class Requests:
     def __init__(self, loop: asyncio.AbstractEventLoop, name: str, boot: events.Boot,
                  happen: Callable[[events.Event], None]) -> None:
-        self.loop, self.name, self.boot, self.happen = loop, name, boot, happen
+        self.loop = loop
+        self.name = name
+        self.boot = boot
+        self.happen = happen
         self._asks = 0
         self._answers: Dict[str, "asyncio.Future[effects.AnswerRequest]"] = {}
 

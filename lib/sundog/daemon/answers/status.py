@@ -30,8 +30,10 @@ class UnknownGroup(SundogError):
 
 def status(daemon: Coordinator, assessment: Assessment, untrusted_probes: Callable[[Group], List[str]]) -> Plain:
     """The whole cluster as this node knows it. Durations are seconds."""
-    node, now = daemon.node, daemon.loop.time()
-    ledger, lease_until = node.ledger, node.lease_until
+    node = daemon.node
+    now = daemon.loop.time()
+    ledger = node.ledger
+    lease_until = node.lease_until
     load = Load(daemon.settlement.cluster).follow(ledger.groups)
     serving = groups.serving(assessment.evidence, assessment.problems)
     return {

@@ -9,7 +9,8 @@ from sundog.daemon.loop import Daemon
 WITHIN_S = 300.0
 _LOOK_S = 0.5
 #: A look costs each owner a TLS handshake and a whole status, while it is busy with the starts.
-_MORE_FOR_A_GROUP_S, _SLOWEST_S = 0.02, 3.0
+_MORE_FOR_A_GROUP_S = 0.02
+_SLOWEST_S = 3.0
 
 
 async def unstarted(daemon: Daemon, added: Mapping[str, List[str]],
@@ -19,7 +20,9 @@ async def unstarted(daemon: Daemon, added: Mapping[str, List[str]],
     `failures`: by group, those that it had before the change. Recovery may move it before its owner is asked.
     """
     within_s = WITHIN_S + time_limits.in_turn_s(daemon.settlement.cluster, added)
-    failed, waiting, until = {}, dict(added), daemon.loop.time() + within_s
+    failed = {}
+    waiting = dict(added)
+    until = daemon.loop.time() + within_s
     while waiting and daemon.loop.time() < until:
         await asyncio.sleep(min(_LOOK_S + _MORE_FOR_A_GROUP_S * len(waiting), _SLOWEST_S))
         owners = {name: owner(daemon.node.ledger, name) or "" for name in waiting}

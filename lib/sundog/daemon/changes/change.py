@@ -37,7 +37,8 @@ def must_be_alone(daemon: Daemon, own: Collection[str] = ()) -> None:
 
 def to_stop(daemon: Daemon, old: Cluster, new: Cluster, change: Diff, base: Optional[int]) -> List[str]:
     """The groups that stop as a whole. Raises SundogError where the change would be refused anyway."""
-    settlement, ledger = daemon.settlement, daemon.node.ledger
+    settlement = daemon.settlement
+    ledger = daemon.node.ledger
     settlement.must_be_based_on(base, new)
     settlement.must_be_possible(change, new)
     must_be_fenced(change.going, ledger)
@@ -64,8 +65,13 @@ class Change:
 
     def __init__(self, daemon: Daemon, old: Cluster, new: Cluster, base: Optional[int], stop: bool,
                  in_steps: bool = False, undone: "Optional[Change]" = None) -> None:
-        self.daemon, self.old, self.new, self.base, self._stop = daemon, old, new, base, stop
-        self.diff, ledger = diff(old, new), daemon.node.ledger
+        self.daemon = daemon
+        self.old = old
+        self.new = new
+        self.base = base
+        self._stop = stop
+        self.diff = diff(old, new)
+        ledger = daemon.node.ledger
         self._earlier = {*undone.restart.homes, *undone.verification.ignored} if undone else set()
         self.verification: Verification = Verification(daemon, undone.verification.ignored if undone else {})
         must_be_alone(daemon, self._earlier)
@@ -87,7 +93,8 @@ class Change:
 
     async def protect_healthy_groups(self) -> None:
         """Have `finish` verify the groups that the change concerns, that are healthy, and that are to run after."""
-        old, new = self.old, self.new
+        old = self.old
+        new = self.new
         impacts = [] if self._leaves else await in_thread(self.daemon.loop, partial(
             impact.impacts, old, new, self.diff, self.daemon.node.ledger, self._live, {}))
         concerned = [one.group for one in impacts if one.node and one.to and (
@@ -96,7 +103,9 @@ class Change:
 
     async def put_in_force(self, origin: Origin) -> Answer:
         """Unless the answer has `leaving`, `finish` has to follow. Raises SundogError where nothing was applied."""
-        daemon, restart, in_force = self.daemon, self.restart, self.daemon.node.ledger.config_digest
+        daemon = self.daemon
+        restart = self.restart
+        in_force = self.daemon.node.ledger.config_digest
         try:
             await self._must_be_unused()
             await self.verification.begin(self.base or 0)
@@ -160,7 +169,9 @@ class Change:
             await asyncio.sleep(_POLL_S)
 
     async def _started(self, version: int) -> Answer:
-        daemon, restart, verification = self.daemon, self.restart, self.verification
+        daemon = self.daemon
+        restart = self.restart
+        verification = self.verification
         verification.note_failures()
         refused = await restart.ask_back(self.diff.removed)
         verified = list(verification.ignored)

@@ -58,7 +58,8 @@ async def on_this_host(daemon: Daemon, source: str, files: Mapping[str, str]) ->
         await daemon.settlement.remember()
     except SundogError as error:
         return {"checked": True, "errors": [str(error)], "warnings": []}
-    old, active = daemon.settlement.cluster, daemon.execution.active()
+    old = daemon.settlement.cluster
+    active = daemon.execution.active()
     groups = _new_here(old, new, daemon.name)
     plans = _plans(daemon, new, groups)
     try:
@@ -113,7 +114,8 @@ def _new_here(old: Cluster, new: Cluster, node: str) -> List[Group]:
 
 def _plans(daemon: Daemon, new: Cluster, groups: List[Group]) -> List[Planned]:
     """Which checks each resource of `groups` can have on this host."""
-    old, active = daemon.settlement.cluster, daemon.execution.active()
+    old = daemon.settlement.cluster
+    active = daemon.execution.active()
     # A preflight would take what runs here for a leftover, and would read a changed file in its old version.
     running = {thing for name in active for thing in old.groups[name].holds}
     unwritten = [name for name, text in new.files.items() if old.files.get(name) != text]

@@ -70,7 +70,9 @@ def impacts(old: Cluster, new: Cluster, change: Diff, ledger: Ledger, extended: 
                                                      replace(ledger, groups={**entries, **freed}))
 
     def impact(name: str) -> Impact:
-        node, to, took = owner(ledger, name), owner(later, name), times.get(name, Times())
+        node = owner(ledger, name)
+        to = owner(later, name)
+        took = times.get(name, Times())
         if name in change.removed:
             return Impact(name, STOP if node else KEEP, node, None, "it is removed", took.stop_s if node else None)
         if name in change.added:

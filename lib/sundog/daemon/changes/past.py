@@ -23,7 +23,8 @@ async def times(daemon: Daemon, groups: Iterable[str]) -> Dict[str, Times]:
 
 async def configuration(daemon: Daemon, version: int, here: bool = False) -> Record:
     """Its version, source and files; 0: the one in force. `here`: no other host is asked. Raises SundogError."""
-    settlement, newest = daemon.settlement, daemon.node.ledger.config_version
+    settlement = daemon.settlement
+    newest = daemon.node.ledger.config_version
     version = version or newest
     if version == settlement.version or not daemon.node.ledger.config_digest:
         return {"version": newest, "source": settlement.cluster.source, "files": dict(settlement.cluster.files)}

@@ -16,7 +16,10 @@ from sundog.daemon.loop import Daemon
 from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 
-READY, UNFIT, ACTIVE, UNKNOWN = "ready", "unfit", "active", "unknown"
+READY = "ready"
+UNFIT = "unfit"
+ACTIVE = "active"
+UNKNOWN = "unknown"
 NIGHTLY_HOUR = 3
 _LOOK_S = 30.0
 
@@ -29,7 +32,8 @@ def row(group: str, node: str, state: str, problems: Sequence[str] = ()) -> Row:
 
 async def on_this_host(daemon: Daemon, names: Sequence[str]) -> List[Row]:
     """Of those of the groups that may run here."""
-    cluster, active = daemon.settlement.cluster, set(daemon.execution.active())
+    cluster = daemon.settlement.cluster
+    active = set(daemon.execution.active())
     own = [group for group in cluster.groups.values() if group.name in names and daemon.name in group.nodes]
     waiting = [group for group in own if group.name not in active]
     try:
@@ -77,7 +81,8 @@ async def nightly(daemon: Daemon) -> None:
     last = night_of(time.time(), turn)
     while True:
         await asyncio.sleep(_LOOK_S)
-        before, last = last, night_of(time.time(), turn)
+        before = last
+        last = night_of(time.time(), turn)
         if last > before:
             record(daemon, await on_this_host(daemon, list(daemon.settlement.cluster.groups)))
 
@@ -87,6 +92,7 @@ def record(daemon: Daemon, rows: Sequence[Row]) -> None:
         if one["problems"]:
             daemon.tell("PREFLIGHT-FAILED", "warning", f"group {one['group']} could not come to {daemon.name}: "
                         + "; ".join(one["problems"]), one["group"])
-    ready, standing_by = sum(one["state"] == READY for one in rows), sum(one["state"] != ACTIVE for one in rows)
+    ready = sum(one["state"] == READY for one in rows)
+    standing_by = sum(one["state"] != ACTIVE for one in rows)
     if standing_by:
         daemon.tell("PREFLIGHT-DONE", "notice", f"{daemon.name} is ready for {ready} of {standing_by} groups")

@@ -31,7 +31,8 @@ _AT_ONCE = 4
 async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Preview:
     """The leader's own rules are played on this node's ledger, with the leader's verdicts on the nodes."""
     verdicts = {one["node"]: one["verdict"] for one in (await daemon.explain(group.name))["candidates"]}
-    cluster, ledger = daemon.settlement.cluster, daemon.node.ledger
+    cluster = daemon.settlement.cluster
+    ledger = daemon.node.ledger
     if cluster.groups.get(group.name) is not group:
         raise SundogError("the configuration has just changed", "ask again")
     source = owner(ledger, group.name)
@@ -48,7 +49,8 @@ async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Prev
         refusal = after.groups[group.name].why
     others = [name for name in cluster.groups if name != group.name and owner(before, name) != owner(after, name)]
     stopping = [group.name, *others] if target != source else others
-    times, users = await past.times(daemon, [group.name, *others]), await _users(daemon, cluster, ledger, stopping)
+    times = await past.times(daemon, [group.name, *others])
+    users = await _users(daemon, cluster, ledger, stopping)
     return {**_way(group, source, target, times[group.name], users), "request": request, "refusal": refusal,
             "others": [_way(cluster.groups[name], owner(ledger, name), owner(after, name), times[name], users)
                        for name in others]}
@@ -56,12 +58,14 @@ async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Prev
 
 async def of_drain(daemon: Daemon, node: str, nodes: Nodes) -> List[Preview]:
     """The node's groups in the order in which they would leave, then those that would stay."""
-    cluster, ledger = daemon.settlement.cluster, daemon.node.ledger
+    cluster = daemon.settlement.cluster
+    ledger = daemon.node.ledger
     if node not in cluster.nodes:
         raise SundogError(f"there is no node {node}", "sundog node list")
     async with daemon.forecasting:
         targets, stays = await in_thread(daemon.loop, lambda: drained(cluster, nodes, ledger, node))
-    times, users = await past.times(daemon, targets), await _users(daemon, cluster, ledger, targets)
+    times = await past.times(daemon, targets)
+    users = await _users(daemon, cluster, ledger, targets)
     return [_way(cluster.groups[name], node, target, times[name], users) for name, target in targets.items()] \
         + [{**_way(cluster.groups[name], node, node, Times(), users), "refusal": why} for name, why in stays.items()]
 
@@ -84,7 +88,8 @@ def drained(cluster: Cluster, nodes: Nodes, ledger: Ledger,
 
 def _way(group: Group, source: Optional[str], target: Optional[str], times: Times,
          users: Dict[str, List[str]]) -> Preview:
-    stops, starts = source not in (None, target), target not in (None, source)
+    stops = source not in (None, target)
+    starts = target not in (None, source)
     order = list(TopologicalSorter({one.name: one.needs for one in group.resources}).static_order())
     return {"group": group.name, "from": source, "to": target, "refusal": None, "others": [],
             "stops": order[::-1] if stops else [], "starts": order if starts else [],

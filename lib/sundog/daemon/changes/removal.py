@@ -17,8 +17,10 @@ from sundog.daemon.loop import Daemon
 from sundog.errors import ConfigProblem, NotPermitted
 
 #: For a group that is in use, or a vote that stays. A group that is stopping or starting gets the longer time.
-WITHIN_S, MOVES_WITHIN_S = 120.0, 900.0
-_ASK_S, _RENEW_S = 0.2, 1.0
+WITHIN_S = 120.0
+MOVES_WITHIN_S = 900.0
+_ASK_S = 0.2
+_RENEW_S = 1.0
 
 
 async def has_current_leader(daemon: Daemon) -> bool:
@@ -45,7 +47,9 @@ class Removal:
     """While this context is open, the nodes take no groups, and get no vote back. Raises NotPermitted."""
 
     def __init__(self, daemon: Daemon, new: Cluster, change: Diff) -> None:
-        self._daemon, self._new, self._going = daemon, new, change.going
+        self._daemon = daemon
+        self._new = new
+        self._going = change.going
         #: A leader of an earlier version needs an intermediate configuration, which Settlement.apply makes.
         self.in_steps = False
         self._renewing: "Optional[asyncio.Future[None]]" = None
@@ -70,13 +74,15 @@ class Removal:
         """
         if not self._going or self.in_steps:
             return {}
-        daemon, entries = self._daemon, self._daemon.node.ledger.groups
+        daemon = self._daemon
+        entries = self._daemon.node.ledger.groups
         refusal = None if may_stop else requests.still_active(stopped, daemon.node.ledger)
         if refusal is not None:
             raise ConfigProblem(refusal.text, refusal.remedy)
         self._stopped = ",".join(name for name in stopped if entries[name].owner in self._going)
         groups = [name for name, entry in entries.items() if entry.owner in self._going]
-        began_at, self._asked = daemon.loop.time(), True
+        began_at = daemon.loop.time()
+        self._asked = True
         while True:
             try:
                 left = await self._ask()

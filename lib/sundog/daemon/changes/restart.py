@@ -18,7 +18,8 @@ from sundog.errors import NotPermitted, SundogError
 
 WITHIN_S = 900.0
 _ARRIVES_WITHIN_S = 60.0
-_LOOK_S, _ASK_S = 0.05, 0.2
+_LOOK_S = 0.05
+_ASK_S = 0.2
 #: The ledger remembers so many requests; more at once could be carried out twice after a change of leader.
 _AT_ONCE = 16
 #: A state that looks final must last so many timeouts: this node's ledger, or another's configuration, may lag.
@@ -71,7 +72,8 @@ class Restart:
     async def _arrived(self, version: int) -> None:
         """Wait until the former owners have it: the leader would pass over one that lags."""
         daemon = self._daemon
-        until, waiting = daemon.loop.time() + _ARRIVES_WITHIN_S, set(self.homes.values())
+        until = daemon.loop.time() + _ARRIVES_WITHIN_S
+        waiting = set(self.homes.values())
         while waiting and daemon.loop.time() < until:
             await asyncio.sleep(_ASK_S)
             answers = await daemon.peers.ask_all({"op": "versions", "here": True},
@@ -98,7 +100,8 @@ class Restart:
                 if (entry.wanted == ONLINE or entry.restarter) and name not in removed]
 
     async def _online(self, name: str) -> None:
-        daemon, node = self._daemon, self.homes[name]
+        daemon = self._daemon
+        node = self.homes[name]
         while True:
             try:
                 await daemon.request("online", name, node, daemon.name)
@@ -121,7 +124,8 @@ class Restart:
     async def _ask_all(self, op: str, nodes: Mapping[str, str],
                        ask: Callable[[str], Awaitable[object]]) -> Dict[str, str]:
         """By one request `op`, then by `ask` for each group that is left. The refusals, by group."""
-        refused, queue = {}, iter(await self._ask_at_once(op, nodes))
+        refused = {}
+        queue = iter(await self._ask_at_once(op, nodes))
 
         async def work() -> None:
             for name in queue:

@@ -30,7 +30,8 @@ async def undo(change: Change, version: int, author: str) -> Answer:
 
 async def _roll_back(change: Change, version: int, origin: Origin) -> Answer:
     """Raises SundogError."""
-    daemon, attempts = change.daemon, 0
+    daemon = change.daemon
+    attempts = 0
     if change.diff.coming or change.diff.going:
         raise SundogError("the change adds or removes nodes")
     while True:

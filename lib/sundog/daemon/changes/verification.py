@@ -22,7 +22,9 @@ WITHIN_S = 900.0
 STEADY_S = 3.0
 _POLL_S = 0.05
 #: Each round costs each owner a TLS handshake and a whole status.
-_ASK_S, _MORE_FOR_A_GROUP_S, _SLOWEST_S = 0.5, 0.02, 3.0
+_ASK_S = 0.5
+_MORE_FOR_A_GROUP_S = 0.02
+_SLOWEST_S = 3.0
 #: A trouble in the ledger must last so many timeouts: it may be of the previous configuration.
 _LASTS = 3
 
@@ -41,7 +43,8 @@ class Progress:
 class Verification:
     def __init__(self, daemon: Daemon, ignored: Mapping[str, Set[str]]) -> None:
         """`ignored`: the groups, each with the checks that do not count."""
-        self._daemon, self.ignored = daemon, ignored
+        self._daemon = daemon
+        self.ignored = ignored
         self._progress = {name: Progress(checks) for name, checks in ignored.items()}
         self._mark = ""
 
@@ -86,7 +89,8 @@ class Verification:
         """Nothing when all are healthy; else, as soon as one is not, why. `started`: those with resources to start."""
         loop = self._daemon.loop
         within_s = WITHIN_S + time_limits.in_turn_s(new, self._progress)
-        until, ask_at = loop.time() + within_s, loop.time()
+        until = loop.time() + within_s
+        ask_at = loop.time()
         while self._progress and loop.time() < until:
             failed = {name: self._by_ledger(name) for name in list(self._progress)}
             if not any(failed.values()) and loop.time() >= ask_at:
@@ -102,7 +106,9 @@ class Verification:
         return self._daemon.node.ledger.groups.get(name, NEW)
 
     def _by_ledger(self, name: str) -> str:
-        entry, progress, now = self._entry(name), self._progress[name], self._daemon.loop.time()
+        entry = self._entry(name)
+        progress = self._progress[name]
+        now = self._daemon.loop.time()
         progress.failures &= probation.failures(entry)
         for failure in entry.failures:
             if (failure.node, failure.count) not in progress.failures:
@@ -122,7 +128,9 @@ class Verification:
         return trouble if now >= (progress.troubled_at or now) + lasts_s else ""
 
     def _by_owner(self, group: Group, seen: health.Seen, has_started: bool) -> str:
-        entry, progress, now = self._entry(group.name), self._progress[group.name], self._daemon.loop.time()
+        entry = self._entry(group.name)
+        progress = self._progress[group.name]
+        now = self._daemon.loop.time()
         if entry.state != ONLINE:
             return ""
         if progress.online_at is None and all(state == ONLINE for state in seen.get("resources", {}).values()):
@@ -132,7 +140,8 @@ class Verification:
             # Only the owner's error names the cause of a failed start.
             return f"on {entry.owner}, {seen.get('start_error') or found.failure}"
         if found.pending or entry.is_unhealthy:
-            progress.pending, progress.healthy_at = found.pending or whys.illness(entry), None
+            progress.pending = found.pending or whys.illness(entry)
+            progress.healthy_at = None
         elif progress.healthy_at is None:
             progress.healthy_at = now
         elif now >= progress.healthy_at + (STEADY_S if has_started else 0.0):

@@ -13,7 +13,8 @@ class AskedRestarts:
     """`happen` takes events for the core."""
 
     def __init__(self, execution: Execution, happen: Callable[[events.Event], None]) -> None:
-        self._execution, self._happen = execution, happen
+        self._execution = execution
+        self._happen = happen
         self._running: "Dict[str, Tuple[str, asyncio.Future[str]]]" = {}        # by group: resource, what went wrong
 
     def begin(self, group: str, epoch: int, resource: str, why: str) -> "asyncio.Future[str]":

@@ -41,7 +41,8 @@ class Attendant:
     """`lingering`: by group, what `Questions.lingering` has told of the stop that is under way."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, questions: Questions) -> None:
-        self.loop, self.questions = loop, questions
+        self.loop = loop
+        self.questions = questions
         self.lingering: Dict[str, Dict[str, str]] = {}
 
     async def before(self, group: Group) -> Obstacles:

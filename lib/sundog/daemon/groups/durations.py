@@ -3,7 +3,8 @@ from typing import Any, Callable, Dict, Tuple
 
 from sundog import fmris
 
-_BEGIN, _END = ("GROUP-STARTING", "GROUP-STOPPING"), ("GROUP-ONLINE", "GROUP-STOPPED")
+_BEGIN = ("GROUP-STARTING", "GROUP-STOPPING")
+_END = ("GROUP-ONLINE", "GROUP-STOPPED")
 
 
 class Durations:
@@ -30,7 +31,8 @@ class Durations:
         """What the line with this code has besides: "zpool data" -> how many seconds ago that began, and ended."""
         now = self._clock()
         if code in _BEGIN:
-            self._ended[group], self._last[group] = {}, now
+            self._ended[group] = {}
+            self._last[group] = now
         ended = self._ended.pop(group, {}) if code in _END else {}
         return {"steps": {name: [round(now - begin, 3), round(now - end, 3)] for name, (begin, end) in ended.items()}} \
             if ended else {}

@@ -31,7 +31,8 @@ LOOK_EACH_S = 1.0
 _STOPPING_STEPS_S = (0.02, 0.03, 0.05, 0.05, 0.1, 0.15, 0.25)
 _AFTER_OUTCOME_S = 0.01
 #: How long after a group's stop that nobody asked for it is looked at closely: did an operator disable it?
-_WONDER_S, _WONDER_EACH_S = 0.5, 0.05
+_WONDER_S = 0.5
+_WONDER_EACH_S = 0.05
 
 Tell = Callable[..., None]
 
@@ -87,7 +88,12 @@ class Execution:
 
     def __init__(self, loop: asyncio.AbstractEventLoop, pool: Executor, smf: Smf, cluster: Cluster,
                  happen: Callable[[Event], None], tell: Tell, sweep: Callable[[str, str], None]) -> None:
-        self.loop, self.pool, self.smf, self.happen, self.tell, self.sweep = loop, pool, smf, happen, tell, sweep
+        self.loop = loop
+        self.pool = pool
+        self.smf = smf
+        self.happen = happen
+        self.tell = tell
+        self.sweep = sweep
         self.tracks = {name: Track(group) for name, group in cluster.groups.items()}
         self._ready_at: Dict[str, float] = {}           # looks begun before this instant say nothing about the group
         self._pending: Dict[str, int] = {}              # orders to svcadm that are not through
@@ -145,7 +151,8 @@ class Execution:
         self._tasks.begin(self._restart(order))
 
     async def _restart(self, order: Restart) -> None:
-        group, refused = self.tracks.get(order.group), "it is not in this node's configuration"
+        group = self.tracks.get(order.group)
+        refused = "it is not in this node's configuration"
         if group is not None and group.knows(order.resource):
             await steps.before(self.loop, self.tell, steps.restart(group.group, order))
             await self.until(lambda: not self._is_again(order.group))
@@ -173,7 +180,8 @@ class Execution:
 
     def is_settled(self, group: str) -> bool:
         """Is no start or stop of the group under way, or being prepared?"""
-        track, preparation = self.tracks[group], self._preparations.get(group)
+        track = self.tracks[group]
+        preparation = self._preparations.get(group)
         return not (track.stops or track.rises) and (preparation is None or preparation.done())
 
     def _is_again(self, group: str) -> bool:
@@ -275,7 +283,8 @@ class Execution:
 
         A group that is active here is not affected until it has stopped.
         """
-        waiting, self._held = self._held, dict.fromkeys(groups)
+        waiting = self._held
+        self._held = dict.fromkeys(groups)
         for order in waiting.values():
             if order is not None:
                 self.activate(order)
@@ -289,7 +298,8 @@ class Execution:
 
     def reconfigure(self, cluster: Cluster) -> None:
         """Follow another configuration: active and unchanged groups keep what is known of them."""
-        old, self.tracks = self.tracks, {}
+        old = self.tracks
+        self.tracks = {}
         for name, group in cluster.groups.items():
             same = name in old and (old[name].phase != IDLE or old[name].group.resources == group.resources)
             track = self.tracks[name] = old[name] if same else Track(group)
@@ -496,7 +506,9 @@ class Execution:
             await asyncio.sleep(LOOK_EACH_S)
 
     async def _sweep(self, track: Track, order: Sweep) -> None:
-        reason, culprit, final = "", "", False
+        reason = ""
+        culprit = ""
+        final = False
         failed: Set[str] = set()
         async with self._sweeps.setdefault(order.group, asyncio.Lock()):
             for resource in order.resources:
@@ -508,6 +520,7 @@ class Execution:
                     if not _finds_nothing(order, resource, error):
                         failed.add(resource)
                         culprit = culprit or resource
-                        reason, final = reason or f"{resource}: {error}", final or isinstance(error, NotEnded)
+                        reason = reason or f"{resource}: {error}"
+                        final = final or isinstance(error, NotEnded)
         if track.sweeping is order:
             self._found(track, track.swept(not reason, reason, final, culprit))

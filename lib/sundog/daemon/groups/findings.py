@@ -7,7 +7,10 @@ from sundog.config.model import Group
 from sundog.core.ledger.events import Event
 from sundog.solaris.smf import UNFINISHED
 
-DISABLED, OFFLINE, ONLINE, MAINTENANCE = "disabled", "offline", "online", "maintenance"
+DISABLED = "disabled"
+OFFLINE = "offline"
+ONLINE = "online"
+MAINTENANCE = "maintenance"
 
 
 @dataclass(frozen=True)

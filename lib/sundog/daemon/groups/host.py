@@ -103,11 +103,13 @@ class ThisHost(Surroundings):
 
     def __init__(self) -> None:
         self.host, self._looks = Host(), Host(self._look)
-        self._looking, self._over = threading.Lock(), threading.Event()
+        self._looking = threading.Lock()
+        self._over = threading.Event()
         self._layout = layout.Layout()
         self._explaining = threading.Lock()
         self._ending: Set[str] = set()                  # instances that SMF was to kill, and has not started since
-        self._shared, self._shared_until = self.host, float("-inf")
+        self._shared = self.host
+        self._shared_until = float("-inf")
 
     def pool_commands(self) -> Optional[Run]:
         return self._look
@@ -159,7 +161,8 @@ class ThisHost(Surroundings):
     def _sharing(self) -> Host:
         """Groups that stop at the same time share one ctstat, which lists all contracts of the host."""
         if time.monotonic() >= self._shared_until:
-            self._shared, self._shared_until = Host(once(self.host.run)), time.monotonic() + _SHARED_S
+            self._shared = Host(once(self.host.run))
+            self._shared_until = time.monotonic() + _SHARED_S
         return self._shared
 
     def apply(self, cluster: Cluster) -> None:

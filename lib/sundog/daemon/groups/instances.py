@@ -57,7 +57,8 @@ class Instances:
     def overdue(self, now: float) -> str:
         """Which stop method runs for longer than any good one; empty: none."""
         for one in self.group.resources:
-            fmri, limit_s = one.instance(self.group.name), doing.stop_within_s(one) * self._stretched
+            fmri = one.instance(self.group.name)
+            limit_s = doing.stop_within_s(one) * self._stretched
             if self.states[fmri] == Seen(ONLINE, True) and now - self._moving_since[fmri] >= limit_s:
                 return f"{one.name}: {doing.stopping(one)}, and has not done so for {limit_s:g} s"
         return ""

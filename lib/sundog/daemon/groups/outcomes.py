@@ -16,7 +16,8 @@ class Outcomes:
 
     def begin(self, left: Mapping[str, str]) -> None:
         """A new order forgets all errors except `left`."""
-        self.start_errors, self.stop_errors = dict(left), {}
+        self.start_errors = dict(left)
+        self.stop_errors = {}
 
     def permit(self, fmri: str) -> None:
         self.permitted.add(fmri)

@@ -31,7 +31,10 @@ class WatchedPool:
     """A pool under one epoch of its group."""
 
     def __init__(self, group: str, name: str, entry: GroupEntry, run: Run) -> None:
-        self.group, self.name, self.epoch, self.thing = group, name, entry.epoch, f"pool {name}"
+        self.group = group
+        self.name = name
+        self.epoch = entry.epoch
+        self.thing = f"pool {name}"
         recorded = entry.devices.get(self.thing, PoolDevices(()))
         self.surveyor = PoolSurveyor(run, recorded.current)
         self.stale_since = recorded.stale_since
@@ -46,8 +49,12 @@ class PoolWatch:
 
     def __init__(self, loop: asyncio.AbstractEventLoop, run: Optional[Run], execution: Execution,
                  ledger: Callable[[], Ledger], happen: Callable[[Event], None], tell: Callable[..., None]) -> None:
-        self._loop, self.run, self._execution = loop, run, execution
-        self._ledger, self._happen, self._tell = ledger, happen, tell
+        self._loop = loop
+        self.run = run
+        self._execution = execution
+        self._ledger = ledger
+        self._happen = happen
+        self._tell = tell
         self._pools: Dict[str, WatchedPool] = {}        # by FMRI
         self._turn = asyncio.Lock()                     # an older result must not overtake a newer one
         self._checked_at = loop.time()
@@ -113,9 +120,11 @@ class PoolWatch:
             self._report(pool)
 
     def _follow_imports(self, run: Run, forced: Collection[str]) -> None:
-        before, self._pools = self._pools, {}
+        before = self._pools
+        self._pools = {}
         for fmri, group, name in self._imported(forced):
-            pool, entry = before.get(fmri), self._entry(group)
+            pool = before.get(fmri)
+            entry = self._entry(group)
             if pool is None or (pool.name, pool.epoch) != (name, entry.epoch):
                 pool = WatchedPool(group, name, entry, run)
             self._pools[fmri] = pool
@@ -132,7 +141,8 @@ class PoolWatch:
         if not survey.current:
             self._warn(pool, "no label of its devices can be read")
         elif pool.thing in self._entry(pool.group).devices or mirrors.has_room(self._ledger(), found):
-            pool.found, pool.is_warned = found, False
+            pool.found = found
+            pool.is_warned = False
             self._happen(DevicesChecked(pool.group, pool.epoch, pool.thing, found))
         else:
             self._warn(pool, f"the ledger has room for only {mirrors.most_devices(self._ledger())} devices")

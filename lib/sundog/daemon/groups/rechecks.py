@@ -29,8 +29,14 @@ class Rechecks:
     def __init__(self, loop: asyncio.AbstractEventLoop, node: str, cluster: Callable[[], Cluster],
                  ledger: Callable[[], Ledger], failing: Failing, bad_monitors: Callable[[], Tuple[str, ...]],
                  happen: Callable[[Event], None], passes: Callable[[Set[str]], None]) -> None:
-        self._loop, self._node, self._cluster, self._ledger = loop, node, cluster, ledger
-        self._failing, self._bad_monitors, self._happen, self._passes = failing, bad_monitors, happen, passes
+        self._loop = loop
+        self._node = node
+        self._cluster = cluster
+        self._ledger = ledger
+        self._failing = failing
+        self._bad_monitors = bad_monitors
+        self._happen = happen
+        self._passes = passes
         self._results: Dict[str, Recheck] = {}
         self._next_at = 0.0
 
@@ -43,12 +49,14 @@ class Rechecks:
         due: Dict[str, Failure] = {}
         while True:
             if self._ledger() is not seen:
-                seen, before = self._ledger(), due
+                seen = self._ledger()
+                before = due
                 due = rechecks.due(seen, self._node)
                 if any(name not in before or before[name].epoch != one.epoch for name, one in due.items()):
                     self.check_soon()
             if due and self._loop.time() >= self._next_at:
-                began_at, self._next_at = self._loop.time(), float("inf")
+                began_at = self._loop.time()
+                self._next_at = float("inf")
                 with contextlib.suppress(SundogError):      # no result is no evidence
                     await self._check(due)
                 now = self._loop.time()
@@ -56,7 +64,9 @@ class Rechecks:
             await asyncio.sleep(_LOOK_S)
 
     async def _check(self, due: Mapping[str, Failure]) -> None:
-        cluster, entries, bad_monitors = self._cluster(), self._ledger().groups, self._bad_monitors()
+        cluster = self._cluster()
+        entries = self._ledger().groups
+        bad_monitors = self._bad_monitors()
         asked = {name: rechecks.covered(cluster.groups[name], failure.resource) for name, failure in due.items()
                  if name in cluster.groups}
         known = {name: mirrors.known(entries[name]) for name in asked}

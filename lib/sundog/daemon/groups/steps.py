@@ -15,7 +15,9 @@ from sundog.solaris.run import Done, run
 
 ENV = "/usr/bin/env"
 WITHIN_S = 60.0
-RESTART, MOVE, FINAL = "restart", "move", "final"
+RESTART = "restart"
+MOVE = "move"
+FINAL = "final"
 _STOPS = {codes.FAILOVER: MOVE, codes.FINAL_STOP: FINAL, codes.FINAL_RESET: FINAL}
 
 Tell = Callable[..., None]

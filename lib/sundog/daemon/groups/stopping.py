@@ -42,7 +42,9 @@ class Stopping:
     """Made anew for each order. `scope`: the instances that are to go down, with all resources that need them."""
 
     def __init__(self, instances: Instances, outcomes: Outcomes, scope: Tuple[str, ...]) -> None:
-        self._instances, self._outcomes, self._scope = instances, outcomes, scope
+        self._instances = instances
+        self._outcomes = outcomes
+        self._scope = scope
         group = instances.group
         self._dependents: Dict[str, List[str]] = {fmri: [] for fmri in scope}
         fmri_of = {name: fmri for fmri, name in instances.names.items()}
@@ -148,14 +150,16 @@ class Stopping:
         stuck = instances.stuck(now, STUCK_S)
         if not stuck and not self._order_again:
             return None
-        self._order_again, instances.still_since = False, now
+        self._order_again = False
+        instances.still_since = now
         self._reminders += stuck
         return Disable(tuple(fmri for fmri in exposed if not self._is_down(fmri)),
                        "still enabled while the group is stopping")
 
     def _end_killed(self, maintenance: List[str]) -> Optional[Disable]:
         """Commands that took no notice of SIGTERM: SMF has killed them, and the direct stop sees to the rest."""
-        group, start_errors = self._instances.group, self._outcomes.start_errors
+        group = self._instances.group
+        start_errors = self._outcomes.start_errors
         commands = {one.instance(group.name) for one in commands_of(group)}
         if not commands.issuperset(maintenance) or any(start_errors.get(fmri) == KILLED for fmri in maintenance):
             return None

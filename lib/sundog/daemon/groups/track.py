@@ -29,9 +29,14 @@ from sundog.daemon.groups.outcomes import Outcomes
 from sundog.daemon.groups.starts import HAS_STOPPED, Starts
 from sundog.daemon.groups.stopping import STUCK_S, Ended, Leftovers, Stopping
 
-IDLE, HELD, ACTIVATING, ACTIVE, DEACTIVATING = "idle", "held", "activating", "active", "deactivating"
+IDLE = "idle"
+HELD = "held"
+ACTIVATING = "activating"
+ACTIVE = "active"
+DEACTIVATING = "deactivating"
 #: A resource goes down with all that needs it; then the group comes up, as it does after a stop that was given up.
-RESTARTING, RETURNING = "restarting", "returning"
+RESTARTING = "restarting"
+RETURNING = "returning"
 #: Some resources are down for a change of the configuration, and the others run on.
 PAUSED = "paused"
 #: In place of the resource that is restarted: a change of the configuration restarts some.
@@ -194,18 +199,23 @@ class Track(Instances):
             self._outcomes.permitted = set()
         broken = self.in_maintenance() if self.phase == HELD else []
         self._outcomes.refusals, self._scope = {}, self._fmris
-        self.phase, self.epoch = ACTIVATING, epoch
+        self.phase = ACTIVATING
+        self.epoch = epoch
         self._forget_absent()
         return self._mend(broken)
 
     def deactivate(self, epoch: int, gentle: bool = False) -> Tuple[str, ...]:
         """The instances to disable first. `gentle`: where it does not stop, all of it is started again."""
-        self.epoch, self._restarts, self._gentle = epoch, "", gentle
+        self.epoch = epoch
+        self._restarts = ""
+        self._gentle = gentle
         return self._take_down(DEACTIVATING, self._fmris)
 
     def restart(self, epoch: int, resource: str) -> Tuple[str, ...]:
         """The instances to disable first. With it go whatever is in maintenance, and all that needs either."""
-        self.epoch, self._restarts, self._gentle = epoch, resource, False
+        self.epoch = epoch
+        self._restarts = resource
+        self._gentle = False
         broken = self._broken()
         names = needing(self.group, resource).union(
             *(needing(self.group, self.names[fmri]) for fmri in broken if fmri in self.names))
@@ -215,7 +225,9 @@ class Track(Instances):
 
     def pause(self, resources: Collection[str]) -> Tuple[str, ...]:
         """The instances to disable first. `resources` include all their dependents, and stay down until `resume`."""
-        self._restarts, self._gentle, self.pause_failure = _CHANGE, False, ""
+        self._restarts = _CHANGE
+        self._gentle = False
+        self.pause_failure = ""
         self._release(resources, resources)
         first = self._take_down(RESTARTING, tuple(fmri for fmri, name in self.names.items() if name in resources))
         self._pausing = True
@@ -229,7 +241,9 @@ class Track(Instances):
         return self._return("") if self.phase == PAUSED else []
 
     def _take_down(self, phase: str, scope: Tuple[str, ...]) -> Tuple[str, ...]:
-        self.phase, self._scope, self._pausing = phase, scope, False
+        self.phase = phase
+        self._scope = scope
+        self._pausing = False
         self._begin(self._outcomes.left())
         for fmri in self.names:
             # A start that failed may not have been heard of: SMF tries it again, and this daemon may be a later one.
@@ -370,7 +384,9 @@ class Track(Instances):
 
     def _came_up(self, ok: bool, reason: str = "", resource: str = "") -> List[Finding]:
         """A start has come to its end: the first one here, or that after a restart or a stop that was given up."""
-        name, epoch, given_up = self.group.name, self.epoch, self._given_up
+        name = self.group.name
+        epoch = self.epoch
+        given_up = self._given_up
         if self.phase == ACTIVATING:
             self.phase = ACTIVE if ok else HELD
             return [events.Activated(name, epoch, ok, reason, resource)]
@@ -408,7 +424,8 @@ class Track(Instances):
         name = self.group.name
         maintenance = self._broken()
         if maintenance:
-            fmri, said = maintenance[0], {**self._outcomes.of_starts(), **self._outcomes.stop_errors}
+            fmri = maintenance[0]
+            said = {**self._outcomes.of_starts(), **self._outcomes.stop_errors}
             reason = said.get(fmri) or self.reason(fmri, {})
             return self._once("failed", events.GroupFailed(name, self.names.get(fmri, ""), reason))
         self._told.discard("failed")
@@ -453,7 +470,8 @@ class Track(Instances):
     def _ended(self, ok: bool, reason: str, final: bool = False) -> List[Finding]:
         """A stop has come to its end. `final`: nothing can be started here again."""
         if self._pausing:
-            self._pausing, self.pause_failure = False, "" if ok else reason
+            self._pausing = False
+            self.pause_failure = "" if ok else reason
             if ok:
                 self.phase = PAUSED
                 return []
@@ -463,7 +481,8 @@ class Track(Instances):
             if self.phase == RESTARTING:
                 self._given_up = reason
                 return self._came_up(False)
-        epoch, left = self.epoch, {} if ok else self._outcomes.left()
+        epoch = self.epoch
+        left = {} if ok else self._outcomes.left()
         self.phase = IDLE if ok else HELD
         self._forget_absent()
         self._begin(left)               # the stop may be tried again
@@ -473,7 +492,8 @@ class Track(Instances):
 
     def _return(self, given_up: str) -> List[Finding]:
         """Bring all of the group up here again; `given_up`: why the stop before this has failed."""
-        self.phase, self._given_up = RETURNING, given_up
+        self.phase = RETURNING
+        self._given_up = given_up
         return self._mend(self._broken())
 
     def _mend(self, broken: List[str]) -> List[Finding]:

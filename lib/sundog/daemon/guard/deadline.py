@@ -20,7 +20,11 @@ class DeadlineKeeper:
 
     def __init__(self, loop: asyncio.AbstractEventLoop, own: str, peer: str, first_id: int, tell: Tell,
                  expire: Callable[[], None] = reset) -> None:
-        self.loop, self.own, self.peer, self.tell, self.expire = loop, own, peer, tell, expire
+        self.loop = loop
+        self.own = own
+        self.peer = peer
+        self.tell = tell
+        self.expire = expire
         self.at: Optional[float] = None
         self.acknowledged = False
         self.other: Callable[[List[bytes]], None] = lambda words: None

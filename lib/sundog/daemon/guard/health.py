@@ -41,8 +41,12 @@ class Health:
 
     def __init__(self, loop: asyncio.AbstractEventLoop, protection: Callable[[], Protection], folder: str, tell: Tell,
                  active: Callable[[], bool], condemn: Callable[[], None], changed: Callable[[], None]) -> None:
-        self.loop, self.protection, self.tell = loop, protection, tell
-        self.active, self.condemn, self.changed = active, condemn, changed
+        self.loop = loop
+        self.protection = protection
+        self.tell = tell
+        self.active = active
+        self.condemn = condemn
+        self.changed = changed
         checks: Dict[str, Check] = {
             "processes": can_start, "memory": lambda: can_have(self.protection().reserve_bytes),
             ROOT_DISK: lambda: can_write(f"{folder}/probe")}
@@ -87,7 +91,8 @@ class Health:
             await asyncio.sleep(max(0.0, began_at + each_s - self.loop.time()))
 
     def _found(self, name: str, began_at: float, said: Optional[str]) -> None:
-        trouble, spec = self.troubles[name], self._spec(name)
+        trouble = self.troubles[name]
+        spec = self._spec(name)
         changed = trouble.found(began_at, f"{name}: no answer from the host" if said is None else said)
         if spec.action == "reset" and not isinstance(said, Incurable) \
                 and trouble.lasts(self.loop.time(), spec.within_s) and self.active():

@@ -15,8 +15,10 @@ from sundog.link.codec import ROOM
 from sundog.link.lan import Lan
 from sundog.text import shorten_message
 
-LINES, LONGEST_TEXT = 12, LONGEST_LAST_WORDS
-_KEPT_BYTES, _KEPT_LINES = 256 << 10, 300
+LINES = 12
+LONGEST_TEXT = LONGEST_LAST_WORDS
+_KEPT_BYTES = 256 << 10
+_KEPT_LINES = 300
 _RESETS = ("SELF-FENCING", "HOST-RESET")
 _FIELDS = ("time", "code", "severity", "group", "node", "text")
 #: Of the cluster's timeout: how long before the deadline its end is announced.
@@ -27,7 +29,9 @@ class LastWords:
     """`understood`: do all nodes run a version that knows these datagrams?"""
 
     def __init__(self, lan: Lan, journal: AuditedJournal, understood: Callable[[], bool]) -> None:
-        self._lan, self._journal, self._understood = lan, journal, understood
+        self._lan = lan
+        self._journal = journal
+        self._understood = understood
         self._kept = Journal(os.path.join(os.path.dirname(journal.path), LAST_WORDS), journal.say, _KEPT_BYTES,
                              _KEPT_LINES)
         self._final = False
@@ -50,7 +54,8 @@ class LastWords:
         """Announce a deadline that is about to pass. Runs until the daemon ends."""
         try:
             while True:
-                at, timeout_s = deadline(), self._lan.cluster.timing.timeout_s
+                at = deadline()
+                timeout_s = self._lan.cluster.timing.timeout_s
                 left_s = timeout_s if at is None else at - self._lan.loop.time()
                 if left_s > _AHEAD * timeout_s:
                     await asyncio.sleep(min(left_s - _AHEAD * timeout_s, timeout_s / 2))

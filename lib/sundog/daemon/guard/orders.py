@@ -23,7 +23,10 @@ class Orders:
     """`send` puts a datagram on its way to failfast; `take` gets the answers that name one of ours."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, node: str, send: Callable[[bytes], bool], tell: Tell) -> None:
-        self.loop, self.node, self._send, self.tell = loop, node, send, tell
+        self.loop = loop
+        self.node = node
+        self._send = send
+        self.tell = tell
         self.state: Dict[str, str] = {}                 # what failfast said of itself last
         self.heard_at: Optional[float] = None           # when it last answered
         self._wanted: Dict[str, str] = {"expiry": Protection().expiry, "watchdog": "off", "stop": "none"}
@@ -115,14 +118,18 @@ class Orders:
                       "but knows of no panic, no watchdog and no time for a shutdown; svcadm restart failfast")
 
     def _hear(self, state: Dict[str, str]) -> None:
-        before, self.state, self._old = self.state, state, False
+        before = self.state
+        self.state = state
+        self._old = False
         if state.get("pid") != before.get("pid"):
             # Another process, which nobody has told anything yet but its deadlines.
-            known, self._known = self._known, {}
+            known = self._known
+            self._known = {}
             for verb, value in self._wanted.items():
                 if known.get(verb) == value or before:
                     self._say(verb, value)
-        was, now = before.get("watchdog", ""), state.get("watchdog", "")
+        was = before.get("watchdog", "")
+        now = state.get("watchdog", "")
         if now == "failing" and was != "failing":
             self.tell("WATCHDOG-FAILED", "error", "the controller's watchdog does not take its commands: ipmitool "
                       "fails; if it counts already, this host is reset when its time is over; protection.watchdog says "

@@ -64,11 +64,16 @@ class Pinger:
 
     def __init__(self, loop: asyncio.AbstractEventLoop, cluster: Cluster, happen: Callable[[Arbitrated], None],
                  tell: Tell, silent: Callable[[], bool], here: Callable[[], Iterable[str]]) -> None:
-        self.loop, self.happen, self.tell, self._silent, self._here = loop, happen, tell, silent, here
+        self.loop = loop
+        self.happen = happen
+        self.tell = tell
+        self._silent = silent
+        self._here = here
         self.answered: Dict[str, float] = {}            # address -> when it last did
         self.reached_at: Optional[float] = None         # the newest round that reached enough targets
         self._sockets: Dict[int, socket.socket] = {}
-        self._identifier, self._nonce = struct.unpack(">H", os.urandom(2))[0], os.urandom(_NONCE)
+        self._identifier = struct.unpack(">H", os.urandom(2))[0]
+        self._nonce = os.urandom(_NONCE)
         self._sequence = 0
         self._rounds: Dict[int, Tuple[float, Set[str]]] = {}    # sequence -> begun at, targets that answered
         self._timer: Optional[asyncio.TimerHandle] = None
@@ -82,7 +87,8 @@ class Pinger:
         """Another configuration. Without targets the old ones are asked on: the ledger may still count their vote."""
         if cluster.arbiter is None and self.cluster.arbiter is not None:
             return
-        self.cluster, self._addresses = cluster, addresses_of(cluster)
+        self.cluster = cluster
+        self._addresses = addresses_of(cluster)
         if self._timer is None:
             self.start()
 
@@ -165,7 +171,8 @@ class Pinger:
                 self._replied(str(ipaddress.ip_address(source[0].split("%")[0])), found[1])
 
     def _replied(self, address: str, sequence: int) -> None:
-        arbiter, one = self.cluster.arbiter, self._rounds.get(sequence)
+        arbiter = self.cluster.arbiter
+        one = self._rounds.get(sequence)
         if arbiter is None or one is None:
             return
         began_at, answered = one
@@ -182,7 +189,8 @@ class Pinger:
 
     def answering(self) -> Mapping[str, str]:
         """Group that is not active here -> its address, which answered lately."""
-        here, since = set(self._here()), self.loop.time() - _ANSWERED_BEATS * self.cluster.timing.beat_s
+        here = set(self._here())
+        since = self.loop.time() - _ANSWERED_BEATS * self.cluster.timing.beat_s
         return {group: address for address, group in self._addresses.items()
                 if group not in here and self.answered.get(str(ipaddress.ip_address(address)), float("-inf")) >= since}
 
@@ -192,7 +200,9 @@ class Pinger:
 
     def state(self) -> Dict[str, Any]:
         """For status and JSON. Ages are seconds; null: never."""
-        now, arbiter, timeout_s = self.loop.time(), self.cluster.arbiter, self.cluster.timing.timeout_s
+        now = self.loop.time()
+        arbiter = self.cluster.arbiter
+        timeout_s = self.cluster.timing.timeout_s
         if arbiter is None:
             return {}
         ages = {target: None if at is None else round(now - at, 3) for target, at in

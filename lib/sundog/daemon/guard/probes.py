@@ -66,7 +66,8 @@ class Prober:
     """Runs one check at a time in its thread."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, name: str, check: Check) -> None:
-        self._loop, self._check = loop, check
+        self._loop = loop
+        self._check = check
         self._orders: "queue.SimpleQueue[Optional[asyncio.Future[str]]]" = queue.SimpleQueue()
         self._running: "Optional[asyncio.Future[str]]" = None
         # Not waited for at the end: a thread that hangs on a disk must not keep the daemon.
@@ -80,7 +81,8 @@ class Prober:
         done, _ = await asyncio.wait({self._running}, timeout=wait_s)
         if not done:
             return None
-        said, self._running = self._running.result(), None
+        said = self._running.result()
+        self._running = None
         return said
 
     def close(self) -> None:

@@ -15,7 +15,8 @@ class Aliases:
     """Told by the holders' threads which life they have found."""
 
     def __init__(self, racks: Racks) -> None:
-        self._racks, self._lock = racks, threading.Lock()
+        self._racks = racks
+        self._lock = threading.Lock()
         self._found: Dict[str, str] = {}                # holder -> life
         self._using: Dict[str, str] = {}                # the same, of those that may be writing now
 

@@ -20,7 +20,8 @@ AGAIN_S = 1.0
 #: For all disks together; a start method waits for its permit for 15 s, and for a look that is under way.
 WITHIN_S = 5.0
 #: Beside the states of a claim: the disk does not answer; it is not as it has to be.
-SILENT, FAILED = "silent", "failed"
+SILENT = "silent"
+FAILED = "failed"
 
 Tell = Callable[[str, str, str], None]  # code, severity, text
 
@@ -35,8 +36,16 @@ class Reservations:
                  members: Callable[[], Collection[str]],
                  running: Callable[[], Collection[str]], condemn: Callable[[], None], changed: Callable[[], None],
                  tell: Tell, run: Run = run) -> None:
-        self.loop, self.name, self.cluster, self.lease, self.members = loop, name, cluster, lease, members
-        self.running, self.condemn, self.changed, self.tell, self.run = running, condemn, changed, tell, run
+        self.loop = loop
+        self.name = name
+        self.cluster = cluster
+        self.lease = lease
+        self.members = members
+        self.running = running
+        self.condemn = condemn
+        self.changed = changed
+        self.tell = tell
+        self.run = run
         self.leased_from = leased_from
         self._states: Dict[str, Tuple[str, str]] = {}   # disk -> how it is, and what was said of it
         self._writers: Set[str] = set()                 # groups that had their permit, or were found running
@@ -75,7 +84,8 @@ class Reservations:
         for since, renewed in self._renewals:
             if self.lease() is not None and self.leased_from() > since and not renewed.done():
                 renewed.set_result(None)
-        had, self._had_right = self._had_right, self.right
+        had = self._had_right
+        self._had_right = self.right
         if self._had_right and not had:
             self._wake.set()
 
@@ -151,7 +161,8 @@ class Reservations:
                 else Claim(SILENT if isinstance(one, NoAnswer) else FAILED, str(one)) for disk, one in outcomes.items()}
 
     def _say(self, disk: str, one: Claim) -> None:
-        before, self._states[disk] = self._states.get(disk), (one.state, one.text)
+        before = self._states.get(disk)
+        self._states[disk] = (one.state, one.text)
         if self._states[disk] == before:
             return
         self.changed()

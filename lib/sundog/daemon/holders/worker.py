@@ -28,8 +28,15 @@ class HolderWorker:
 
     def __init__(self, loop: asyncio.AbstractEventLoop, me: str, holder: str, kind: str, passive: Passive,
                  within_s: float, aliases: Aliases, answer: Answer, tell: Tell) -> None:
-        self.loop, self.me, self.holder, self.kind, self.passive = loop, me, holder, kind, passive
-        self.within_s, self.aliases, self.answer, self.tell = within_s, aliases, answer, tell
+        self.loop = loop
+        self.me = me
+        self.holder = holder
+        self.kind = kind
+        self.passive = passive
+        self.within_s = within_s
+        self.aliases = aliases
+        self.answer = answer
+        self.tell = tell
         self._kept: Optional[Block] = None              # what the holder has of us
         self._known = False
         self._orders: "queue.SimpleQueue[Optional[WriteDisk]]" = queue.SimpleQueue()
@@ -49,11 +56,13 @@ class HolderWorker:
 
     def write(self, order: WriteDisk) -> None:
         if self._running is not None:
-            late, self._next = self._next, order
+            late = self._next
+            self._next = order
             if late is not None:
                 self._failed(late, f"slow {self.kind}: overtaken by a newer write")
             return
-        self._running, self._answered = order, False
+        self._running = order
+        self._answered = False
         self._late = self.loop.call_later(self.within_s, self._is_late, order)
         self._orders.put(order)
 
@@ -114,7 +123,8 @@ class HolderWorker:
         self._answered = True
         error = SundogError(f"no answer for {self.within_s:g} s")
         self._say(error)
-        waiting, self._next = self._next, None
+        waiting = self._next
+        self._next = None
         self._failed(order, str(error))
         if waiting is not None:
             self._failed(waiting, str(error))
@@ -128,7 +138,8 @@ class HolderWorker:
         self._running, answered = None, self._answered
         self._say(error)
         self._look_at(life)
-        waiting, self._next = self._next, None
+        waiting = self._next
+        self._next = None
         if waiting is not None:
             self.write(waiting)
         if not answered:

@@ -56,7 +56,8 @@ class Holders:
     """The workers of all passive holders that this node writes to, each begun when it is needed first."""
 
     def __init__(self, racks: Racks, make: Make) -> None:
-        self.racks, self._make = racks, make
+        self.racks = racks
+        self._make = make
         self._workers: Dict[str, Tuple[PassiveHolder, HolderWorker]] = {}
         self._ending: List[Tuple[PassiveHolder, HolderWorker]] = []     # closed, and perhaps about something yet
         self._needed: Collection[str] = ()

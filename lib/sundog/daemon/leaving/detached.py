@@ -36,7 +36,8 @@ class Attaching:
     """Tells the leader when failfast holds a deadline again for groups that an earlier run has left running."""
 
     def __init__(self, daemon: Coordinator) -> None:
-        self._daemon, self._asking = daemon, False
+        self._daemon = daemon
+        self._asking = False
 
     def look(self) -> None:
         daemon = self._daemon

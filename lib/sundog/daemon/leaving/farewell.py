@@ -52,7 +52,8 @@ def turn(here: Around) -> int:
 
 async def vote_on(daemon: Coordinator) -> None:
     """Until nobody needs this node's vote; for half of protection.shutdown at most."""
-    until, told = daemon.loop.time() + daemon.cluster.protection.shutdown_s / 2, False
+    until = daemon.loop.time() + daemon.cluster.protection.shutdown_s / 2
+    told = False
     while _around(daemon).owners and daemon.loop.time() < until:
         await hand_over(daemon)                         # what it was given just then
         try:

@@ -17,10 +17,12 @@ from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.leaving.detached import detach, runs_on
 from sundog.errors import NotPermitted
 
-LEAVE, GENTLY = "leave", "leave-gently"
+LEAVE = "leave"
+GENTLY = "leave-gently"
 _ANSWER_WITHIN_S = 5.0
 _KNOWN_AFTER_S = 3.0                    # what the leader has accepted is in this node's ledger
-_FIRST_PAUSE_S, _LONGEST_PAUSE_S = 5.0, 60.0
+_FIRST_PAUSE_S = 5.0
+_LONGEST_PAUSE_S = 60.0
 _ASK_AGAIN_S = 1.0
 _CURRENT_WITHIN_BEATS = 4
 
@@ -42,7 +44,8 @@ async def unless_called_off(daemon: Coordinator, end: Coroutine[Any, Any, None],
 
 async def hand_over(daemon: Coordinator) -> None:
     """Until the ledger has nothing of this boot, or nobody takes requests: what is left is for the daemon to stop."""
-    pause_s, said = _FIRST_PAUSE_S, ""
+    pause_s = _FIRST_PAUSE_S
+    said = ""
     while not runs_on(daemon):
         groups = sorted(daemon.node.ledger.held(daemon.name, daemon.boot.boot_id))
         if not groups or not all(await asyncio.gather(*(_let_go(daemon, group) for group in groups))):
@@ -73,7 +76,9 @@ async def await_current_ledger(daemon: Coordinator) -> None:
 
     An operator may have suspended the groups on another node a moment ago. They must then keep running.
     """
-    node, beat_s, began_at = daemon.node, daemon.cluster.timing.beat_s, daemon.loop.time()
+    node = daemon.node
+    beat_s = daemon.cluster.timing.beat_s
+    began_at = daemon.loop.time()
     while node.leased_from < began_at and daemon.loop.time() < began_at + _CURRENT_WITHIN_BEATS * beat_s:
         matters = daemon.execution.active() and not daemon.execution.goes_down.is_set()
         if not matters or node.leader in (None, daemon.name):

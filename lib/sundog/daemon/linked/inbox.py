@@ -27,7 +27,9 @@ BEGUN = "begun"
 
 class Inbox:
     def __init__(self, daemon: Coordinator, peers: Peers, records: Records) -> None:
-        self._daemon, self._peers, self.records = daemon, peers, records
+        self._daemon = daemon
+        self._peers = peers
+        self.records = records
         self._locks: Dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
     async def take(self, event: Event) -> Result:
@@ -90,8 +92,10 @@ class Inbox:
 
     def _ready(self, record: Record) -> Reaction:
         """Raises SundogError if this host may not act now."""
-        daemon, group = self._daemon, record.group
-        entry, track = self._entry(group), daemon.execution.tracks.get(group)
+        daemon = self._daemon
+        group = record.group
+        entry = self._entry(group)
+        track = daemon.execution.tracks.get(group)
         reaction = self._reaction(record.link, record.event)
         if reaction is None or group not in reaction.groups:
             raise SundogError(f"{daemon.name} has another configuration")

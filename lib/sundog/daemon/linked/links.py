@@ -14,14 +14,16 @@ from sundog.peers import Peers
 
 class ClusterLinks:
     def __init__(self, daemon: Coordinator, peers: Peers, var: str) -> None:
-        self._daemon, self._ledger = daemon, daemon.node.ledger
+        self._daemon = daemon
+        self._ledger = daemon.node.ledger
         self.outbox = Outbox(daemon, Records(os.path.join(var, "events-sent")))
         self.inbox = Inbox(daemon, peers, Records(os.path.join(var, "events-received")))
         self._listener = Listener(daemon, self.inbox.take)
 
     def follow(self, event: events.Event) -> None:
         """Called after each step of the core."""
-        daemon, before = self._daemon, self._ledger
+        daemon = self._daemon
+        before = self._ledger
         self._ledger = daemon.node.ledger
         if isinstance(event, (events.Adopted, events.Configured)):
             self._listener.follow()

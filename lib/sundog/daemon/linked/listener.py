@@ -19,10 +19,13 @@ Seat = Tuple[Optional[str], int]
 
 class Listener:
     def __init__(self, daemon: Coordinator, take: Callable[[wire.Event], Awaitable[wire.Result]]) -> None:
-        self._daemon, self._take, self._door = daemon, take, Door()
+        self._daemon = daemon
+        self._take = take
+        self._door = Door()
         self._servers: Dict[Seat, asyncio.AbstractServer] = {}
         self._told: Set[str] = set()
-        self._busy, self._runs = 0, False
+        self._busy = 0
+        self._runs = False
 
     def follow(self) -> None:
         """Begin to listen, if the configuration wants it."""
@@ -59,7 +62,8 @@ class Listener:
                 self._once(f"no event can be taken on port {seat[1]}: {error.strerror}")
 
     async def _client(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        address, greeting = caller(writer), wire.greeting()
+        address = caller(writer)
+        greeting = wire.greeting()
         self._busy += 1
         try:
             if self._busy > MOST_AT_ONCE or self._door.full(address):

@@ -16,7 +16,8 @@ from sundog.daemon.linked.wire import DONE, FAILED, WAITING, Result
 from sundog.errors import SundogError
 from sundog.link.key import load_key
 
-STANDBY_S, GIVEN_UP_S = 15.0, 86400.0
+STANDBY_S = 15.0
+GIVEN_UP_S = 86400.0
 PAUSES_S = (0.5, 1.0, 2.0, 5.0, 10.0)
 MOST_WAITING = 500
 
@@ -33,7 +34,8 @@ def triggered(links: Mapping[str, ClusterLink], before: Ledger, after: Ledger, n
 
 class Outbox:
     def __init__(self, daemon: Coordinator, records: Records) -> None:
-        self._daemon, self.records = daemon, records
+        self._daemon = daemon
+        self.records = records
         self._wakes: Dict[str, asyncio.Event] = {}              # by link, while its events are being sent
         self._standby: Dict[str, float] = {}                    # by record: another host sends it until then
         self._answered: Dict[str, str] = {}                     # by link: the address to try first
@@ -56,7 +58,8 @@ class Outbox:
             self._wakes[link].set()
 
     async def _send_all(self, link: str) -> None:
-        failures, wake = 0, self._wakes[link]
+        failures = 0
+        wake = self._wakes[link]
         while waiting := self.waiting(link):
             wake.clear()
             # An event that is due takes those before it along.
@@ -93,7 +96,8 @@ class Outbox:
         if time.time() - record.time > GIVEN_UP_S:
             return Result(FAILED, f"given up after a day: {record.text}")
         event = wire.Event(self._daemon.cluster.name, link.name, record.event, record.id)
-        deferred, error = None, ""
+        deferred = None
+        error = ""
         for address in sorted(link.addresses, key=lambda one: one != self._answered.get(record.link)):
             try:
                 result = await wire.send(address, link.port, load_key(link.key_file), event)

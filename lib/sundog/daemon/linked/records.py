@@ -34,7 +34,8 @@ class Record(NamedTuple):
 
 class Records:
     def __init__(self, folder: str) -> None:
-        self._folder, self._writing = folder, asyncio.Lock()
+        self._folder = folder
+        self._writing = asyncio.Lock()
         self._known: Dict[str, Record] = {}
         for name in os.listdir(folder) if os.path.isdir(folder) else ():
             with contextlib.suppress(OSError, ValueError, TypeError), open(os.path.join(folder, name), "rb") as file:

@@ -15,7 +15,9 @@ from sundog.link.key import accepted
 from sundog.text import clean
 
 #: What became of an event. After WAITING it is sent again.
-DONE, FAILED, WAITING = "done", "failed", "waiting"
+DONE = "done"
+FAILED = "failed"
+WAITING = "waiting"
 ACTS_WITHIN_S = 300.0
 LONGEST_LINE = 16384
 ID = re.compile(r"[A-Za-z0-9_.:-]{1,160}")

@@ -36,7 +36,9 @@ class Reading(NamedTuple):
 
 class HostServices:
     def __init__(self, daemon: Coordinator, gate: RestartGate, holds: Holds) -> None:
-        self._daemon, self._gate, self._holds = daemon, gate, holds
+        self._daemon = daemon
+        self._gate = gate
+        self._holds = holds
         self._cluster: Optional[Cluster] = None
         self._services: List[Service] = []
         self._readings: Dict[Service, Reading] = {}
@@ -70,7 +72,8 @@ class HostServices:
         fmris = [fmri for one, _ in self._active() for fmri in (one.fmri, one.instance)]
         found = await self._gate.read_restarter(*fmris) if fmris else {}
         for one, track in self._active():
-            instance, service = found.get(one.instance), found.get(one.fmri)
+            instance = found.get(one.instance)
+            service = found.get(one.fmri)
             # While the resource's own methods run, they start and stop the service, and the gate counts.
             if instance is None or service is None or instance.state != ONLINE or instance.is_moving:
                 continue

@@ -31,7 +31,8 @@ class Permits:
         if answer.permit is None or daemon.leaving:
             raise NotPermitted(f"group {group}: {answer.refusal or 'the coordinator is being stopped on this node'}",
                                f"sundog explain {group} tells where it may run")
-        jumps, began = self.jumps, daemon.loop.time()
+        jumps = self.jumps
+        began = daemon.loop.time()
         if not await daemon.deadline.confirmed(_FAILFAST_BACK_WITHIN_S) or daemon.deadline.at is None:
             raise NotPermitted(f"group {group}: failfast does not hold a deadline for this node",
                                "svcs -x svc:/system/sundog/failfast:default")
@@ -43,7 +44,8 @@ class Permits:
     async def _ask_permit(self, group: str, resource: str) -> effects.AnswerPermit:
         """The core's answer; an answer from before a pause of this host is asked for again (rule 12)."""
         while True:
-            jumps, self._asks = self.jumps, self._asks + 1
+            jumps = self.jumps
+            self._asks = self._asks + 1
             ask = self._asks
             answered: "asyncio.Future[effects.AnswerPermit]" = self._daemon.loop.create_future()
             self._waiting[ask] = answered

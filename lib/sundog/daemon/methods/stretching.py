@@ -22,15 +22,20 @@ class Stretching:
     """`pool` is the one thread that writes SMF instances."""
 
     def __init__(self, daemon: Coordinator, host: Surroundings, pool: Executor, run: str, var: str) -> None:
-        self._daemon, self._host, self._pool = daemon, host, pool
+        self._daemon = daemon
+        self._host = host
+        self._pool = pool
         # SMF's repository outlasts a boot, so the sign that it has stretched limits must, too.
-        self._factors, self._sign = os.path.join(run, STRETCH), os.path.join(var, "stretched")
+        self._factors = os.path.join(run, STRETCH)
+        self._sign = os.path.join(var, "stretched")
         self._written: Optional[Limits] = None if os.path.exists(self._sign) else _PLAIN
-        self._wanted, self._writing = _PLAIN, False
+        self._wanted = _PLAIN
+        self._writing = False
 
     def follow(self) -> None:
         """The ledger or the configuration has changed."""
-        daemon, stretches = self._daemon, self._daemon.node.ledger.stretches
+        daemon = self._daemon
+        stretches = self._daemon.node.ledger.stretches
         factors = {name: factor(stretches, name) for name in daemon.cluster.groups} if stretches else {}
         wanted = (daemon.cluster.digest, factors) if factors else _PLAIN
         if wanted != self._wanted:
@@ -43,9 +48,11 @@ class Stretching:
             daemon.begin(self._catch_up())
 
     async def _catch_up(self) -> None:
-        daemon, said = self._daemon, False
+        daemon = self._daemon
+        said = False
         while self._written != self._wanted:
-            wanted, self._written = self._wanted, None
+            wanted = self._wanted
+            self._written = None
             try:
                 await daemon.loop.run_in_executor(self._pool, self._write, daemon.cluster, wanted[1])
                 self._written = wanted

@@ -13,18 +13,21 @@ class Suspensions:
     """`run`: the folder of this boot. An earlier coordinator may have left hold files in it."""
 
     def __init__(self, daemon: Coordinator, run: str) -> None:
-        self._daemon, self.holds = daemon, Holds(run)
+        self._daemon = daemon
+        self.holds = Holds(run)
         self._ledger: Optional[Ledger] = None
         self._cluster: Optional[Cluster] = None
         self._held: Optional[Set[str]] = None           # FMRIs; None before the first `follow`
 
     def follow(self) -> None:
         """Called before the groups are adopted, and whenever the ledger or the configuration has changed."""
-        daemon, ledger = self._daemon, self._daemon.node.ledger
+        daemon = self._daemon
+        ledger = self._daemon.node.ledger
         if ledger is self._ledger and daemon.node.cluster is self._cluster:
             return
         was_quiet = self._ledger is not None and not self._ledger.upkeep
-        self._ledger, self._cluster = ledger, daemon.node.cluster
+        self._ledger = ledger
+        self._cluster = daemon.node.cluster
         if was_quiet and not ledger.upkeep:
             return
         held: Set[str] = set()

@@ -19,7 +19,8 @@ class StartsAgain:
     """`tell` writes the journal's line."""
 
     def __init__(self, clock: Callable[[], float], tell: Callable[..., Any]) -> None:
-        self._clock, self._tell = clock, tell
+        self._clock = clock
+        self._tell = tell
         self._said: Dict[Tuple[str, str], Tuple[float, int]] = {}       # when last, and the starts since
         self._follow: Dict[str, Tuple[int, Set[str]]] = {}              # by group: its run, and what starts in turn
 
@@ -30,7 +31,8 @@ class StartsAgain:
         self._follow[group.name] = run, (follow | needing(group, resource)) - {resource}
         if resource in follow:
             return
-        key, now = (group.name, resource), self._clock()
+        key = (group.name, resource)
+        now = self._clock()
         said_at, since = self._said.get(key, (float("-inf"), 0))
         if now < said_at + SAID_EACH_S:
             self._said[key] = said_at, since + 1

@@ -8,7 +8,9 @@ class FirstAnswers:
     """`tell` writes the journal's line, whose `steps` are as in groups/durations.py."""
 
     def __init__(self, node: str, clock: Callable[[], float], tell: Callable[..., Any]) -> None:
-        self._node, self._clock, self._tell = node, clock, tell
+        self._node = node
+        self._clock = clock
+        self._tell = tell
         self._awaited: Dict[str, Tuple[float, Dict[str, Optional[float]]]] = {}
 
     def online(self, group: Group) -> None:

@@ -20,12 +20,15 @@ class Liveness:
         self._checked_at: Dict[str, float] = {}         # by GROUP.NAME
 
     def connected(self, is_connected: bool) -> None:
-        self.is_connected, self._sends_signs, self._checked_at = is_connected, False, {}
+        self.is_connected = is_connected
+        self._sends_signs = False
+        self._checked_at = {}
         if is_connected:
             self._heard_at = self._clock()
 
     def alive(self, checked: Iterable[str]) -> None:
-        self._heard_at, self._sends_signs = self._clock(), True
+        self._heard_at = self._clock()
+        self._sends_signs = True
         self._checked_at.update(dict.fromkeys(checked, self._heard_at))
 
     def checked(self, group: str, name: str) -> None:

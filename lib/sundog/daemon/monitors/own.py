@@ -28,7 +28,11 @@ class OwnMonitors:
     def __init__(self, loop: asyncio.AbstractEventLoop, entries: Callable[[], upkeep.Entries],
                  tell: Callable[..., None], begin: Callable[[Coroutine[Any, Any, None]], object],
                  condemn: Callable[[], None]) -> None:
-        self._loop, self._entries, self._tell, self._begin, self._condemn = loop, entries, tell, begin, condemn
+        self._loop = loop
+        self._entries = entries
+        self._tell = tell
+        self._begin = begin
+        self._condemn = condemn
         self.monitors: Tuple[Monitor, ...] = ()
         self._found: Dict[str, Tuple[Found, float]] = {}
         self._reported: Set[str] = set()
@@ -119,7 +123,9 @@ class OwnMonitors:
         self._recovering.discard(name)
 
     async def _step(self, monitor: Monitor, said: str) -> None:
-        name, wanted, now = monitor.name, monitor.steps, self._loop.time()
+        name = monitor.name
+        wanted = monitor.steps
+        now = self._loop.time()
         runs = self._scripts[name] = [at for at in self._scripts.get(name, ()) if now < at + wanted.restart_window_s]
         step = steps.Step(steps.RESTART, HOST, name, said, wanted.script)
         if wanted.script and len(runs) < wanted.restarts:

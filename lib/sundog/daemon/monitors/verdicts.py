@@ -7,7 +7,11 @@ from sundog.core.ledger.events import RESTART
 from sundog.monitor.parts.combined import combined
 from sundog.words import encoded, text_of
 
-GOOD, BAD, UNKNOWN, OFF, WAITING = "good", "bad", "unknown", "off", "waiting"
+GOOD = "good"
+BAD = "bad"
+UNKNOWN = "unknown"
+OFF = "off"
+WAITING = "waiting"
 
 Plain = Dict[str, Any]
 

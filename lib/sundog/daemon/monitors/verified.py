@@ -17,7 +17,8 @@ from sundog.monitord.questions import is_per_host, question_key, read_verified
 from sundog.peers import Peers
 
 #: The pause between attempts to save and to reach other nodes doubles from the first to the second.
-_FIRST_PAUSE_S, _LONGEST_PAUSE_S = 0.5, 60.0
+_FIRST_PAUSE_S = 0.5
+_LONGEST_PAUSE_S = 60.0
 
 
 class VerifiedQuestions:
@@ -25,7 +26,10 @@ class VerifiedQuestions:
 
     def __init__(self, path: str, peers: Peers, begin: Callable[[Coroutine[Any, Any, None]], object],
                  changed: Callable[[], None]) -> None:
-        self._path, self._peers, self._begin, self._changed = path, peers, begin, changed
+        self._path = path
+        self._peers = peers
+        self._begin = begin
+        self._changed = changed
         self.keys = read_verified(path)
         self._saved = set(self.keys)
         self._configured: Set[str] = set()

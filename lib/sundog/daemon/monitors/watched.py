@@ -43,7 +43,8 @@ from sundog.resource.parts.instances import properties
 NO_MONITOR = "no monitor runs: svcadm enable system/sundog/monitor"
 #: A monitor that was killed is back sooner, and so is one that has not been enabled yet.
 MISSED_AFTER_S = 60.0
-_ENABLED_AFTER_S, _ENABLE_AGAIN_S = 1.0, 60.0
+_ENABLED_AFTER_S = 1.0
+_ENABLE_AGAIN_S = 60.0
 #: A failed health check is deferred at most this long while SMF runs a method: the method may hang in the kernel.
 METHOD_GRACE_S = 300.0
 _RECONSIDER_S = 1.0
@@ -80,8 +81,12 @@ class Watched:
                  happen: Callable[[Event], None], tell: Callable[..., None],
                  look_if_older: Callable[[float, Callable[[], None]], bool] = lambda at, then: False) -> None:
         self._look_if_older = look_if_older
-        self._loop, self._node, self._execution, self._ledger = loop, node, execution, ledger
-        self._happen, self._tell = happen, tell
+        self._loop = loop
+        self._node = node
+        self._execution = execution
+        self._ledger = ledger
+        self._happen = happen
+        self._tell = tell
         self._online: Dict[str, Online] = {}
         self._runs = 0
         self.liveness = Liveness(loop.time)
@@ -173,9 +178,11 @@ class Watched:
         active = [track.watched for track in self._execution.tracks.values() if track.phase == ACTIVE]
         if len(active) == len(self._online) and all(map(self._is_known, active)):
             return
-        before, self._online = self._online, {}
+        before = self._online
+        self._online = {}
         for group in active:
-            old, epoch = before.get(group.name), self._epoch(group.name)
+            old = before.get(group.name)
+            epoch = self._epoch(group.name)
             if old is None or old.epoch != epoch:
                 self._runs += 1
                 old = Online(group, epoch, self._runs)
@@ -191,7 +198,8 @@ class Watched:
 
     def _forget_unwatched(self, online: Online) -> None:
         """What was found by a look that the configuration has no more makes nothing ill."""
-        group, track = online.group, self._execution.tracks[online.group.name]
+        group = online.group
+        track = self._execution.tracks[online.group.name]
         for key in [key for key in self._found if key[0] == group.name and key[1] not in looked_at(group)]:
             del self._found[key]
         counted = looked_at(group) - {name for one in group.monitors for name in one.members}
@@ -267,7 +275,8 @@ class Watched:
             self._missed = self._loop.call_later(MISSED_AFTER_S, self._miss)
 
     def _miss(self) -> None:
-        self._missed, self._is_missed = None, True
+        self._missed = None
+        self._is_missed = True
         self._tell("MONITOR-MISSED", "warning", f"nobody looks at what runs here, {NO_MONITOR}")
 
     def close(self) -> None:
@@ -289,7 +298,8 @@ class Watched:
         online = self._online.get(group)
         if online is None or online.epoch != epoch:
             return
-        key, take = (group, resource), partial(self._take, group, online.run, resource)
+        key = (group, resource)
+        take = partial(self._take, group, online.run, resource)
         if key in self._comparisons:
             self._comparisons.pop(key).cancel()
         monitor = next((one for one in online.group.monitors if one.name == resource and one.compared), None)
@@ -302,7 +312,8 @@ class Watched:
 
     def _take(self, group: str, run: int, name: str, found: Found) -> bool:
         """False: it is of no use, as what it is about does not run here any more, or is being restarted."""
-        online, track = self._online.get(group), self._execution.tracks.get(group)
+        online = self._online.get(group)
+        track = self._execution.tracks.get(group)
         if online is None or online.run != run or track is None or track.phase != ACTIVE \
                 or name not in looked_at(online.group):
             return False
@@ -364,7 +375,8 @@ class Watched:
 
     def failing_for_s(self, group: str, resource: str) -> float:
         """Return the seconds since the check that makes a resource ill was last good; 0 if no check does."""
-        online, ill = self._online.get(group), self._ill.get((group, resource))
+        online = self._online.get(group)
+        ill = self._ill.get((group, resource))
         if online is None or ill is None:
             return 0.0
         members = next((one.members for one in online.group.monitors if one.name == ill.by), ())
@@ -377,7 +389,8 @@ class Watched:
 
         Its checks are bound to fail then. Only a look at SMF that began after the check has failed can tell.
         """
-        group, track = online.group, self._execution.tracks.get(online.group.name)
+        group = online.group
+        track = self._execution.tracks.get(online.group.name)
         if track is None:
             return False
         failed_at = self._of(online, check)[1]
@@ -427,7 +440,8 @@ class Watched:
     def _row(self, group: Group, name: str) -> Plain:
         found, since = self._of(self._online[group.name], name)
         if found is None:
-            found, since = Found(WAITING, "" if self._monitors else NO_MONITOR), self._changed_at
+            found = Found(WAITING, "" if self._monitors else NO_MONITOR)
+            since = self._changed_at
         return self.liveness.dated(group.name, name, found.row(self._loop.time() - since))
 
     @property

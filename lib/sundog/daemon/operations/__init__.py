@@ -47,7 +47,10 @@ class Call:
     """One client's connection, as a handler sees it."""
 
     def __init__(self, control: Server, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, uid: int) -> None:
-        self.control, self.reader, self.writer, self.uid = control, reader, writer, uid
+        self.control = control
+        self.reader = reader
+        self.writer = writer
+        self.uid = uid
         self.daemon: Daemon = control.desk
         self.caller = Caller(str(uid), Rights())
         self.request: Any = None        # the present one, as it came; `name` and `words` are as they were understood
@@ -73,7 +76,8 @@ class Call:
 
     async def unless_gone(self, work: Coroutine[Any, Any, Any]) -> Any:
         """What `work` gives; raises ConnectionResetError when the client hangs up before."""
-        task, gone = asyncio.ensure_future(work), asyncio.ensure_future(self.reader.read(1))
+        task = asyncio.ensure_future(work)
+        gone = asyncio.ensure_future(self.reader.read(1))
         try:
             await asyncio.wait({task, gone}, return_when=asyncio.FIRST_COMPLETED)
             if not task.done():

@@ -52,7 +52,8 @@ async def _here(call: Call, user: str, names: List[str], remove: bool) -> Tuple[
             raise SundogError(f"there is no user {user}", f"useradd {user}") from None
         return bool(names) and rbac.assign(run, user, names, remove)
 
-    callers, changed = call.control.callers, False
+    callers = call.control.callers
+    changed = False
     try:
         async with callers.changing:
             changed = await in_thread(call.control.loop, change)

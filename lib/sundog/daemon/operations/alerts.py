@@ -12,7 +12,9 @@ from sundog.control.operations import BadRequest
 from sundog.daemon.operations import Answer, Call
 from sundog.daemon.tasks import in_thread
 
-_TEST_S, _ASK_S, _POLL_S = 120.0, 3.0, 0.2
+_TEST_S = 120.0
+_ASK_S = 3.0
+_POLL_S = 0.2
 
 
 async def alerts(call: Call, here: bool, fresh: bool) -> Answer:
@@ -21,7 +23,8 @@ async def alerts(call: Call, here: bool, fresh: bool) -> Answer:
         {"op": "alerts", "here": True, "fresh": fresh}, [] if here else daemon.peers.up(),
         _ASK_S + (STALE_S if fresh else 0.0)))
     rows = await in_thread(daemon.loop, partial(queue.summary, _place(call), daemon.cluster.alerts))
-    by_name, own = {row["alert"]: row for row in rows}, daemon.alerting.summary()
+    by_name = {row["alert"]: row for row in rows}
+    own = daemon.alerting.summary()
     # The files have no lights or pings, and on a full disk no messages.
     for channel in own["channels"] if own["state"] != SILENT else ():
         row = by_name.get(channel["alert"])
@@ -39,9 +42,11 @@ async def alerts(call: Call, here: bool, fresh: bool) -> Answer:
 
 async def _sender_state(call: Call, fresh: bool) -> str:
     """With `fresh`, wait for alertd's next report: it may have hung since its last."""
-    loop, began = call.daemon.loop, call.daemon.loop.time()
+    loop = call.daemon.loop
+    began = call.daemon.loop.time()
     while True:
-        summary, waited_s = call.daemon.alerting.summary(), loop.time() - began
+        summary = call.daemon.alerting.summary()
+        waited_s = loop.time() - began
         has_reported = summary["age_s"] is not None and summary["age_s"] < waited_s - _POLL_S / 2
         if not fresh or has_reported or summary["state"] in (UNUSED, SILENT):
             return str(summary["state"])

@@ -35,17 +35,22 @@ async def check_here(call: Call, source: str, files: Dict[str, str]) -> Answer:
 
 async def foretell(call: Call, source: str, files: Dict[str, str], version: int, base_version: Optional[int],
                    check: bool) -> Answer:
-    daemon, settlement = call.daemon, call.daemon.settlement
+    daemon = call.daemon
+    settlement = call.daemon.settlement
     if version:
         kept = await past.configuration(daemon, version)
-        source, files = kept["source"], kept["files"]
+        source = kept["source"]
+        files = kept["files"]
     if base_version is None:
         base_version = daemon.node.ledger.config_version
     new = await settlement.read(source, files)
     if settlement.version is None and daemon.node.ledger.config_digest and new.digest != settlement.cluster.digest:
         await settlement.agreed(daemon.node.ledger.config_digest)
-    old, ledger, refusal = settlement.cluster, daemon.node.ledger, ""
-    change, same = diff(old, new), new.digest == ledger.config_digest
+    old = settlement.cluster
+    ledger = daemon.node.ledger
+    refusal = ""
+    change = diff(old, new)
+    same = new.digest == ledger.config_digest
     extended = settlement.extensible(change, new)
     try:
         must_be_alone(daemon)

@@ -20,7 +20,8 @@ async def events(call: Call, lines: int, id: str) -> Answer:
 
 
 async def event_send(call: Call, link: str, event: str, id: str, by: str) -> Answer:
-    daemon, outbox = call.daemon, call.daemon.cluster_links.outbox
+    daemon = call.daemon
+    outbox = call.daemon.cluster_links.outbox
     known = [name for name, one in daemon.cluster.cluster_links.items() if one.addresses]
     if link not in known:
         raise BadRequest(f"there is no cluster link {shorten(link, 40)!r} with addresses",
@@ -42,7 +43,8 @@ async def event_send(call: Call, link: str, event: str, id: str, by: str) -> Ans
 
 async def event_step(call: Call, step: str, link: str, event: str, id: str, group: str, state: str,
                      text: str) -> Answer:
-    links, record = call.daemon.cluster_links, Record(link, event, id, group, time.time(), state, text)
+    links = call.daemon.cluster_links
+    record = Record(link, event, id, group, time.time(), state, text)
     if step == "find":
         return {"ok": True, "record": links.inbox.records.like(record)}
     if step == "carry-out":

@@ -13,7 +13,8 @@ REHEARSED_WITHIN_S = 50.0
 
 
 async def foretell(call: Call, group: str, request: str, node: str) -> Answer:
-    found, rights = await preview.preview(call.daemon, _group(call, group), request, node), call.caller.rights
+    found = await preview.preview(call.daemon, _group(call, group), request, node)
+    rights = call.caller.rights
     others = [one for one in found["others"] if rights.read or one["group"] in rights.groups]
     return {"ok": True, "preview": {**found, "others": others}}
 
@@ -23,7 +24,8 @@ async def obstacles(call: Call, group: str, resources: List[str]) -> Answer:
 
 
 async def dry_start(call: Call, groups: List[str], node: str, here: bool) -> Answer:
-    daemon, cluster = call.daemon, call.daemon.settlement.cluster
+    daemon = call.daemon
+    cluster = call.daemon.settlement.cluster
     names = list(dict.fromkeys(groups or cluster.groups))
     if here:
         return {"ok": True, "preflight": await preflight.on_this_host(daemon, names)}
@@ -44,7 +46,8 @@ async def dry_start(call: Call, groups: List[str], node: str, here: bool) -> Ans
 
 
 async def rehearse(call: Call, faults: int) -> Answer:
-    daemon, cluster = call.daemon, call.daemon.settlement.cluster
+    daemon = call.daemon
+    cluster = call.daemon.settlement.cluster
     if faults < 1:
         raise BadRequest("faults is at least 1")
     return {"ok": True, "rehearsal": await daemon.children.call(

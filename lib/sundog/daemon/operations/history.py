@@ -17,7 +17,8 @@ from sundog.incident.entries import MOST_LINES, Choice
 MOST_MERGED = 30000
 MOST_NAMES = 500
 #: A host that is not in the cluster is most likely off.
-_MEMBER_S, _ABSENT_S = 8.0, 1.0
+_MEMBER_S = 8.0
+_ABSENT_S = 1.0
 _ASKED_OF_OUTAGES = 3
 _SKEW_S = 5.0
 _QUERIES = "sundog.incident.queries"
@@ -60,7 +61,8 @@ async def history_fetch(call: Call, node: str) -> Answer:
 async def outages(call: Call, here: bool) -> Answer:
     """If the history lacks an outage, take the highest figures of a few nodes, which may run an earlier version."""
     own = await call.daemon.children.call("sundog.incident.outages:outages", folder=_folder(call))
-    sums, peers = own["outages"], call.daemon.peers
+    sums = own["outages"]
+    peers = call.daemon.peers
     asked = list(peers.up())[:_ASKED_OF_OUTAGES] if own["gaps"] and not here else []
     for answer in (await peers.ask_all({"op": "outages", "here": True}, asked, _MEMBER_S / 2)).values():
         for window, groups in answer.get("outages", {}).items():
@@ -78,7 +80,8 @@ async def timeline(call: Call, group: str, moves: int, here: bool) -> Answer:
                                    call.daemon.history.catch_up())
     found = await call.daemon.children.call(f"{_QUERIES}:timeline", folder=_folder(call), group=group, count=moves,
                                             foreign=told["entries"])
-    known, peers = found["moves"], call.daemon.peers
+    known = found["moves"]
+    peers = call.daemon.peers
     asked = list(peers.up())[:_ASKED_OF_OUTAGES] if found["gaps"] and not here else []
     request = {"op": "timeline", "group": group, "moves": moves, "here": True}
     for answer in (await peers.ask_all(request, asked, _MEMBER_S / 2)).values():
@@ -112,8 +115,11 @@ async def _gathered(call: Call, lines: int, choice: Choice, after: Dict[str, str
 
 async def _own(call: Call, lines: int, choice: Choice, after: Dict[str, str], cursors: Mapping[str, str]) -> Answer:
     """This host's entries, and the last words of others. The files are read only if memory does not reach back."""
-    daemon, journal = call.daemon, call.daemon.journal
-    recent, kept, cursor = journal.last(entries.RECENT), daemon.last_words.kept(), journal.cursor()
+    daemon = call.daemon
+    journal = call.daemon.journal
+    recent = journal.last(entries.RECENT)
+    kept = daemon.last_words.kept()
+    cursor = journal.cursor()
     is_following = bool(after or cursors)
     if daemon.name in cursors:
         seen = journal.seq_at(cursors[daemon.name])

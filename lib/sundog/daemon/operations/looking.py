@@ -44,7 +44,8 @@ async def watch(call: Call) -> None:
 
 
 async def log(call: Call, lines: int, follow: bool) -> Answer:
-    last, entries = call.control.journal.last(lines), Backlog()
+    last = call.control.journal.last(lines)
+    entries = Backlog()
     with call.control.following(call) if follow else nullcontext():
         unfollow = call.control.journal.follow(entries.add) if follow else None
         try:
@@ -62,7 +63,8 @@ def _essence(status: Answer) -> str:
     """The status without what changes by the mere passing of time."""
     kept = {key: value for key, value in status.items() if key not in ("lease_s", "counters", "reports")}
     kept["problems"] = [_ageless(one) for one in status.get("problems", ())]
-    kept["nodes"], kept["groups"] = _without("since_s", status["nodes"]), _ageless(status["groups"])
+    kept["nodes"] = _without("since_s", status["nodes"])
+    kept["groups"] = _ageless(status["groups"])
     kept["monitors"] = _ageless(status.get("monitors"))
     kept["arbiter"] = {**status["arbiter"], "targets": _without("answered_s", status["arbiter"].get("targets", {}))}
     return json.dumps(kept, sort_keys=True)

@@ -20,7 +20,9 @@ from sundog.daemon.operations import Answer, Call, one_line
 from sundog.daemon.operations.suspending import await_owners
 from sundog.monitord import replay, trial
 
-YEAR_S, MOST_POINTS, LISTED_WITHIN_S = 366 * 86400, 2000, 5.0
+YEAR_S = 366 * 86400
+MOST_POINTS = 2000
+LISTED_WITHIN_S = 5.0
 
 
 def _configured(call: Call, group: str) -> Sequence[Monitor]:
@@ -47,7 +49,8 @@ async def _gathered(call: Call, own: Awaitable[Answer], nodes: Iterable[str], wa
                     **request: Any) -> Tuple[Dict[str, Answer], Dict[str, str]]:
     """This host's answer and those of `nodes`, by host; and why some gave none."""
     daemon = call.daemon
-    others, up = [one for one in nodes if one != daemon.name], daemon.peers.up()
+    others = [one for one in nodes if one != daemon.name]
+    up = daemon.peers.up()
     mine, theirs = await asyncio.gather(own, daemon.peers.ask_all(
         {**request, "here": True}, nodes=[one for one in others if one in up], within_s=wait_s))
     answers = {daemon.name: mine, **{node: one for node, one in theirs.items() if one.get("ok")}}
@@ -57,7 +60,8 @@ async def _gathered(call: Call, own: Awaitable[Answer], nodes: Iterable[str], wa
 
 async def _rows(call: Call, only: str) -> Answer:
     """Every monitor as this host knows it."""
-    daemon, rows = call.daemon, []
+    daemon = call.daemon
+    rows = []
     groups = daemon.settlement.cluster.groups
     for group in [only] if only else [*groups, ""]:
         told = daemon.watched.answers(groups[group]) if group else daemon.watched.of_host()
@@ -119,9 +123,11 @@ async def monitor_answers(call: Call, group: str, monitor: str, since_s: int, po
 
 async def monitor_replay(call: Call, group: str, monitor: str, within_s: float, tries: int, since_s: int,
                          here: bool) -> Answer:
-    found, hosts, steps_window_s = _monitor(call, group, monitor), _hosts(call, group), \
-        call.daemon.settlement.cluster.recovery.window_s
-    within_s, tries = within_s or found.watch.within_s, tries or found.tries
+    found = _monitor(call, group, monitor)
+    hosts = _hosts(call, group)
+    steps_window_s = call.daemon.settlement.cluster.recovery.window_s
+    within_s = within_s or found.watch.within_s
+    tries = tries or found.tries
     _bounded("within_s", within_s, Within.least_s, Within.most_s)
     _bounded("tries", tries, 1, MOST_TRIES)
     settings = [(found.watch.within_s, found.tries), (within_s, tries)]
@@ -144,7 +150,8 @@ async def monitor_replay(call: Call, group: str, monitor: str, within_s: float, 
 
 
 async def monitor_test(call: Call, group: str, monitor: str, node: str, standby: bool) -> Answer:
-    daemon, found = call.daemon, _monitor(call, group, monitor)
+    daemon = call.daemon
+    found = _monitor(call, group, monitor)
     if standby:
         if not found.compared:
             raise BadRequest(f"a monitor of type {found.type} is not compared with standbys")

@@ -7,11 +7,13 @@ from sundog.daemon.changes.removal import has_current_leader
 from sundog.daemon.operations import Answer, Call
 from sundog.errors import SundogError
 
-_LEARNS_WITHIN_S, _LOOK_S = 8.0, 0.05
+_LEARNS_WITHIN_S = 8.0
+_LOOK_S = 0.05
 
 
 async def replace_node(call: Call, node: str, dry_run: bool, by: str, comment: str) -> Answer:
-    daemon, origin = call.daemon, call.origin(by, comment)
+    daemon = call.daemon
+    origin = call.origin(by, comment)
     if node not in daemon.settlement.cluster.nodes:
         raise SundogError(f"there is no node {node}", "'sundog node list' shows the nodes; 'sundog invite' adds one")
     if not dry_run:

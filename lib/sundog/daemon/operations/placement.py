@@ -12,15 +12,18 @@ from sundog.errors import NotPermitted
 
 
 async def simulate(call: Call, fail: str) -> Answer:
-    daemon, failing = call.daemon, list(outage.kinds(call.daemon.cluster, fail.replace(",", " ").split()))
-    nodes, present = await _nodes(call), await _present(call)
+    daemon = call.daemon
+    failing = list(outage.kinds(call.daemon.cluster, fail.replace(",", " ").split()))
+    nodes = await _nodes(call)
+    present = await _present(call)
     async with daemon.forecasting:
         return {"ok": True, "simulate": await asyncio.to_thread(
             whatif.simulated, daemon.cluster, nodes, daemon.node.ledger, present, failing)}
 
 
 async def balance(call: Call) -> Answer:
-    daemon, nodes = call.daemon, await _nodes(call)
+    daemon = call.daemon
+    nodes = await _nodes(call)
     async with daemon.forecasting:
         return {"ok": True,
                 "balance": await asyncio.to_thread(whatif.balanced, daemon.cluster, nodes, daemon.node.ledger)}
@@ -44,7 +47,8 @@ async def _nodes(call: Call) -> Nodes:
 
 async def _present(call: Call) -> outage.Present:
     daemon = call.daemon
-    holders, silent = (await daemon.request("quorum", ""))["holders"], (await daemon.request("links", ""))["silent"]
+    holders = (await daemon.request("quorum", ""))["holders"]
+    silent = (await daemon.request("links", ""))["silent"]
     named = daemon.node.ledger.voters
     answering = {name for name, (age_s, life) in holders.items()
                  if age_s <= daemon.cluster.timing.timeout_s and named.get(name) == life}

@@ -43,7 +43,8 @@ async def resources(call: Call, group: str) -> Answer:
 
 def _rows(daemon: Daemon, group: Group, owner: Optional[str], seen: Answer) -> List[Answer]:
     """`seen` is the group in its owner's status, and empty if the owner did not answer."""
-    entries, rows = daemon.node.ledger.upkeep, []
+    entries = daemon.node.ledger.upkeep
+    rows = []
     group_is_suspended = upkeep.suspended(entries, group.name) is not None
     suspended = upkeep.parts(entries, group.name)
     for resource in group.resources:
@@ -99,7 +100,8 @@ def _affected(group: Group, resource: str) -> Group:
 
 def _owner_for_restart(daemon: Daemon, group: str, resource: str) -> str:
     """The node that runs the resource. Raises SundogError where the ledger forbids a restart."""
-    found, ledger = _group(daemon, group), daemon.node.ledger
+    found = _group(daemon, group)
+    ledger = daemon.node.ledger
     if all(one.name != resource for one in found.resources):
         raise BadRequest(f"group {group} has no resource {quoted(resource)}", f"see 'sundog resource list {group}'")
     if not daemon.node.leader:

@@ -9,7 +9,8 @@ from sundog.secret import named, values
 from sundog.secret.store import MISSING, REMOVED, Version, parse_updates, parse_versions
 
 #: The state of a secret on a node that has an older version, and on one that does not answer.
-OUTDATED, UNKNOWN = "outdated", "unknown"
+OUTDATED = "outdated"
+UNKNOWN = "unknown"
 
 States = Dict[str, Tuple[Version, str]]
 
@@ -24,12 +25,14 @@ async def remove_secret(call: Call, name: str, force: bool, dry_run: bool, by: s
 
 
 async def _change(call: Call, name: str, value: Optional[str], force: bool, dry_run: bool, by: str) -> Answer:
-    daemon, secrets = call.daemon, call.daemon.secrets
+    daemon = call.daemon
+    secrets = call.daemon.secrets
     name = values.parse_name(name)
     named.check_against(daemon.settlement.cluster, name, value is None, force)
     await secrets.call(secrets.store.check_change, name, value)
     states, unreached = await _states_of_all(call)
-    errors, changed = {node: unreached.get(node, "") for node in daemon.peers.others()}, False
+    errors = {node: unreached.get(node, "") for node in daemon.peers.others()}
+    changed = False
     if not dry_run:
         call.asked(by, f"{'remove' if value is None else 'set'} secret {name}")
         newest = max((own[name][0] for own in states.values() if name in own), default=None)
@@ -58,7 +61,8 @@ async def _states_of_all(call: Call) -> Tuple[Dict[str, States], Dict[str, str]]
 
 async def list_secrets(call: Call) -> Answer:
     states, unreached = await _states_of_all(call)
-    cluster, store = call.daemon.settlement.cluster, call.daemon.secrets.store
+    cluster = call.daemon.settlement.cluster
+    store = call.daemon.secrets.store
     in_use = named.credential_files(cluster)
     rows = []
     for name in sorted({name for own in states.values() for name in own}):

@@ -25,7 +25,8 @@ Finding = Dict[str, Any]
 async def stale_devices(call: Call, group: str) -> Answer:
     daemon = call.daemon
     _group(daemon, group)
-    entry, run = _entry(daemon, group), daemon.pools.run
+    entry = _entry(daemon, group)
+    run = daemon.pools.run
     found = {} if run is None else await in_thread(daemon.loop, partial(_survey, once(run), entry))
     return {"ok": True, "stale": [], "usable": False, **found}
 

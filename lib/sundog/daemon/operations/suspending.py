@@ -6,12 +6,14 @@ from sundog.daemon.loop import Daemon
 
 #: An owner gets a new ledger with the answer to its next heartbeat at the latest.
 _BEATS = 3
-_ANSWER_WITHIN_S, _PAUSE_S = 3.0, 0.05
+_ANSWER_WITHIN_S = 3.0
+_PAUSE_S = 0.05
 
 
 async def await_owners(daemon: Daemon, group: str) -> None:
     """`group`: a group, GROUP.NAME, or empty for all. An owner that does not answer is not waited for."""
-    key, name = upkeep.key(group), group.partition(".")[0]
+    key = upkeep.key(group)
+    name = group.partition(".")[0]
     until = daemon.loop.time() + _BEATS * daemon.cluster.timing.beat_s
     while key not in daemon.node.ledger.upkeep and daemon.loop.time() < until:
         await asyncio.sleep(_PAUSE_S)

@@ -5,7 +5,8 @@ from sundog.daemon.settings.history import Summary
 
 
 async def list_versions(call: Call, here: bool, previous: bool) -> Answer:
-    daemon, newest = call.daemon, call.daemon.node.ledger.config_version
+    daemon = call.daemon
+    newest = call.daemon.node.ledger.config_version
     await daemon.settlement.remember()
     target = {"previous": await past.rollback_target(daemon, 0, newest)} if previous and newest > 1 else {}
     return {"ok": True, "version": newest, "here": daemon.settlement.version, **target,

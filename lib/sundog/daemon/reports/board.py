@@ -57,7 +57,10 @@ class Board:
     """`older`: the nodes that have refused an exchange because of their version."""
 
     def __init__(self, daemon: Coordinator, own: OwnReport, defects: Defects) -> None:
-        self._daemon, self._own, self._name, self._clock = daemon, own, daemon.name, daemon.loop.time
+        self._daemon = daemon
+        self._own = own
+        self._name = daemon.name
+        self._clock = daemon.loop.time
         self._defects = defects
         self.older: Set[str] = set()
         self._reports: Dict[str, Received] = {}
@@ -78,7 +81,9 @@ class Board:
 
     def assess(self) -> Assessment:
         """Judge the present state of this node together with what the others have reported."""
-        daemon, node, now = self._daemon, self._daemon.node, self._clock()
+        daemon = self._daemon
+        node = self._daemon.node
+        now = self._clock()
         self._reports[self._name] = self._own_report(now)
         has_quorum = observe.has_quorum(node, now)
         reports = {name: one.report for name, one in self._reports.items() if self._is_current(name, one, now)}
@@ -102,7 +107,8 @@ class Board:
         report = NodeReport()
         ages: Mapping[str, Optional[float]] = {}
         with self._defects.caught(HEALTH):
-            report, ages = self._own.make(), self._own.ages()
+            report = self._own.make()
+            ages = self._own.ages()
         report = report._replace(problems=(*report.problems, *self._defects.problems()))
         return Received(report, self._daemon.boot.incarnation, now, ages)
 
@@ -114,7 +120,8 @@ class Board:
 
     def _current_view(self, now: float, has_quorum: bool) -> Optional[ClusterView]:
         """The last leader's view serves through an election, so that problems do not seem to end with it."""
-        node, view = self._daemon.node, self._view
+        node = self._daemon.node
+        view = self._view
         if view is not None and (view.is_of_leader != has_quorum or now - view.at >= EXPIRES_S):
             view = None
         is_collector = node.leader == self._name or (not has_quorum and self.collector() == self._name)
@@ -123,7 +130,8 @@ class Board:
             if view is None or made_of != self._view_made_of or now - view.at > _VIEW_LASTS_S:
                 self._view = None       # If no new view can be made, the old one must not be sent as current.
                 view = ReceivedView(observe.cluster_view(node, now, self._without_standby), has_quorum, now)
-                self._view, self._view_made_of = view, made_of
+                self._view = view
+                self._view_made_of = made_of
         elif view is None and not has_quorum:
             return observe.cluster_view(node, now)
         return None if view is None else view.view
@@ -138,7 +146,8 @@ class Board:
 
     def as_status(self, assessment: Assessment) -> Plain:
         """Return the fields `health`, `problems` and `reports` of the status."""
-        now, onsets = self._clock(), self._onsets.by_key
+        now = self._clock()
+        onsets = self._onsets.by_key
         return {"health": verdict(assessment.problems),
                 "problems": [one.as_json(onsets[one.key].since, max(now - onsets[one.key].at, 0.0))
                              for one in assessment.problems],
@@ -171,19 +180,22 @@ class Board:
         """Take in another node's message, unless a later one has overtaken it. Raises one of wire.MALFORMED."""
         now = self._clock()
         own = Received.read(message["own"], now)
-        stamp, newest = (own.run, float(message["clock"])), self._newest.get(sender)
+        stamp = (own.run, float(message["clock"]))
+        newest = self._newest.get(sender)
         if newest is not None and newest[0] == own.run and stamp < newest:
             return
         if "collected" in message and sender == self.collector():
             self._take_collected(message["collected"], now)
-        self._newest[sender], self._reports[sender] = stamp, own
+        self._newest[sender] = stamp
+        self._reports[sender] = own
         self.older.discard(sender)
 
     def _take_collected(self, collected: Mapping[str, Any], now: float) -> None:
         reports = {str(name): Received.read(one, now) for name, one in collected["reports"].items()
                    if name != self._name}
         view = ReceivedView(wire.read_view(collected["view"]), bool(collected["is_of_leader"]), now)
-        older, onsets = set(map(str, collected["older"])), wire.read_onsets(collected["onsets"], now)
+        older = set(map(str, collected["older"]))
+        onsets = wire.read_onsets(collected["onsets"], now)
         self._reports.update(reports)
         self._view, self.older = view, older - {self._name}
         self._onsets.adopt(onsets)

@@ -10,7 +10,8 @@ from typing import Callable, Dict, Iterator, List, NamedTuple
 from sundog.errors import SundogError
 from sundog.health.problem import Problem
 
-HEALTH, HISTORY = "health", "history"
+HEALTH = "health"
+HISTORY = "history"
 #: A problem lasts this long after the last exception: longer than the pause before its part is tried again.
 _LASTS_S = {HEALTH: 15.0, HISTORY: 90.0}
 _LOG_EACH_S = 60.0
@@ -28,7 +29,9 @@ class Defect(NamedTuple):
 
 class Defects:
     def __init__(self, node: str, clock: Callable[[], float], log: Callable[[str], None]) -> None:
-        self._node, self._clock, self._log = node, clock, log
+        self._node = node
+        self._clock = clock
+        self._log = log
         self._latest: Dict[str, Defect] = {}
         self._logged_at: Dict[str, float] = {}
 
@@ -60,7 +63,8 @@ class Defects:
             self._log(f"internal error ({part}); the coordinator goes on\n{traceback.format_exc()}")
 
     def problems(self) -> List[Problem]:
-        node, now = self._node, self._clock()
+        node = self._node
+        now = self._clock()
         recent = {part: one.exception for part, one in self._latest.items() if now - one.at < _LASTS_S[part]}
         found = []
         if HEALTH in recent:

@@ -18,7 +18,9 @@ from sundog.peers import Peers
 
 OPERATION = "health-exchange"
 #: The evidence is looked at this often, or less often if that would take more than `_CPU_SHARE` of the time.
-_LOOK_EACH_S, _LOOK_AT_LEAST_EACH_S, _CPU_SHARE = 0.4, 2.0, 0.01
+_LOOK_EACH_S = 0.4
+_LOOK_AT_LEAST_EACH_S = 2.0
+_CPU_SHARE = 0.01
 _RETRY_S = 2.0
 #: Between two connections from or to the collector, so that its heartbeats never wait behind many TLS handshakes.
 _STAGGER_S = 0.025
@@ -35,8 +37,12 @@ class Exchange:
 
     def __init__(self, daemon: Coordinator, board: Board, peers: Peers, changed: Callable[[], None],
                  defects: Defects) -> None:
-        self._daemon, self._board, self._peers, self._changed = daemon, board, peers, changed
-        self._clock, self._defects = daemon.loop.time, defects
+        self._daemon = daemon
+        self._board = board
+        self._peers = peers
+        self._changed = changed
+        self._clock = daemon.loop.time
+        self._defects = defects
         self._sent: Dict[str, Sent] = {}
         self._busy: Set[str] = set()
 
@@ -61,7 +67,8 @@ class Exchange:
                 await asyncio.sleep(_STAGGER_S)
 
     def _partners(self) -> List[str]:
-        collector, evidence = self._board.collector(), self._board.latest.evidence
+        collector = self._board.collector()
+        evidence = self._board.latest.evidence
         partners = [collector]
         if collector == self._daemon.name:
             partners = [peer for peer in self._peers.others() if evidence.is_up(peer)]
@@ -70,7 +77,8 @@ class Exchange:
 
     def _content(self, peer: str) -> object:
         """What the peer has to know. A new run of its coordinator has to be told again."""
-        evidence, name = self._board.latest.evidence, self._daemon.name
+        evidence = self._board.latest.evidence
+        name = self._daemon.name
         member = evidence.ledger.members.get(peer)
         run = None if member is None else member.incarnation
         if self._board.collector() != name:

@@ -16,12 +16,15 @@ from sundog.text import clean
 FAILFAST_SILENT_S = 10.0
 #: The reports of all nodes travel in one message. Each node gets an equal share of this many problems.
 MOST_PROBLEMS = 1000
-_LONGEST_MESSAGE, _LONGEST_ERROR = 400, 200
+_LONGEST_MESSAGE = 400
+_LONGEST_ERROR = 200
 
 
 class OwnReport:
     def __init__(self, daemon: Coordinator, space_watch: space.SpaceWatch) -> None:
-        self._daemon, self._space, self._name = daemon, space_watch, daemon.name
+        self._daemon = daemon
+        self._space = space_watch
+        self._name = daemon.name
         self._started_at = daemon.loop.time()
 
     def make(self) -> NodeReport:
@@ -48,7 +51,8 @@ class OwnReport:
 
     def _bounded(self, problems: List[Problem]) -> Tuple[Problem, ...]:
         """Keep the worst problems, as many as this node's share, and make their texts safe."""
-        share, kept = MOST_PROBLEMS // len(self._daemon.cluster.nodes), worst_first(problems)
+        share = MOST_PROBLEMS // len(self._daemon.cluster.nodes)
+        kept = worst_first(problems)
         if len(kept) > share:
             kept[share:] = [Problem("report-missing", self._name, self._name,
                                     f"{self._name} has {len(kept) - share} more problems than its report can hold",
@@ -57,13 +61,17 @@ class OwnReport:
 
     def _group_problems(self, resources: Dict[str, Dict[str, str]]) -> Iterator[Problem]:
         """Also notes in `resources` what is not online of the groups that are online here."""
-        daemon, ledger, now = self._daemon, self._daemon.node.ledger, self._daemon.loop.time()
-        groups, is_checked = daemon.settlement.cluster.groups, self._is_checking()
+        daemon = self._daemon
+        ledger = self._daemon.node.ledger
+        now = self._daemon.loop.time()
+        groups = daemon.settlement.cluster.groups
+        is_checked = self._is_checking()
         for name, track in daemon.execution.tracks.items():
             entry = ledger.groups.get(name)
             if name not in groups or entry is None or (entry.state, entry.owner) != (ONLINE, self._name):
                 continue
-            group, states = groups[name], daemon.execution.states(name)
+            group = groups[name]
+            states = daemon.execution.states(name)
             not_online = {resource: state for resource, state in states.items() if state != "online"}
             if not_online:
                 resources[name] = not_online
@@ -76,7 +84,8 @@ class OwnReport:
 
     def _interruption(self, group: str, phase: str) -> Problem:
         """The ledger keeps a group online while its owner restarts a resource, or pauses it for a change."""
-        name, remedy = self._name, f"if this lasts, see 'sundog explain {group}'"
+        name = self._name
+        remedy = f"if this lasts, see 'sundog explain {group}'"
         if phase == RESTARTING and not self._daemon.asked_restarts.is_restarting(group):
             return Problem("group-unhealthy", group, name,
                            f"group {group} is unhealthy on {name}: a failed resource is being restarted", remedy, group)
@@ -89,7 +98,8 @@ class OwnReport:
         return liveness.is_connected and not liveness.is_hung
 
     def _host_problems(self) -> Iterator[Problem]:
-        daemon, name = self._daemon, self._name
+        daemon = self._daemon
+        name = self._name
         if self._is_checking():
             yield from checks.of_host(daemon.settlement.cluster, name, daemon.node.ledger, daemon.watched.of_host())
         troubles = [*(one.text for one in daemon.health.troubles.values()), daemon.identity, daemon.pending,
@@ -109,7 +119,9 @@ class OwnReport:
                           f"free space there: 'df -h {folder}'")
 
     def _daemon_problems(self) -> Iterator[Problem]:
-        daemon, name, liveness = self._daemon, self._name, self._daemon.watched.liveness
+        daemon = self._daemon
+        name = self._name
+        liveness = self._daemon.watched.liveness
         if not liveness.is_connected:
             yield Problem("monitord-down", "monitord", name, f"health checks are not running on {name}",
                           self._enable_monitor())
@@ -127,7 +139,8 @@ class OwnReport:
         return f"run 'svcadm enable system/sundog/monitor' on {self._name}; see 'svcs -x system/sundog/monitor'"
 
     def _alert_problems(self) -> Iterator[Problem]:
-        name, summary = self._name, self._daemon.alerting.summary()
+        name = self._name
+        summary = self._daemon.alerting.summary()
         if summary["state"] in (alerting.SILENT, alerting.FAILING):
             what = f"cannot work: {summary['error']}" if summary["state"] == alerting.FAILING else "is absent or hangs"
             # alertd is a process of monitord's service, and a restart does nothing while that is disabled.

@@ -4,11 +4,13 @@ import os
 
 from sundog.daemon.guard.probes import Prober
 
-FULL, LOW = "full", "low"
+FULL = "full"
+LOW = "low"
 LOOK_EACH_S = 2.0
 #: Less than this is too little for the next ledger or for a few journal entries.
 _FULL_BYTES = 128 << 10
-_LOW_PART, _LOW_BYTES = 0.1, 1 << 30
+_LOW_PART = 0.1
+_LOW_BYTES = 1 << 30
 
 
 def space_state(folder: str) -> str:
@@ -27,7 +29,8 @@ class SpaceWatch:
     """statvfs(2) runs in a thread, because it may hang with the disk."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, folder: str) -> None:
-        self.folder, self.state = folder, ""
+        self.folder = folder
+        self.state = ""
         self._prober = Prober(loop, "space", lambda: space_state(folder))
 
     async def run(self) -> None:

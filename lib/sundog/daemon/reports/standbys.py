@@ -12,14 +12,17 @@ from sundog.core.ledger.ledger import Ledger
 from sundog.health.observe import groups_without_standby
 
 #: A search that takes more CPU time than this is followed by a pause of so many times its duration, up to a limit.
-_SLOW_S, _PAUSE_FACTOR, _LONGEST_PAUSE_S = 0.05, 20, 10.0
+_SLOW_S = 0.05
+_PAUSE_FACTOR = 20
+_LONGEST_PAUSE_S = 10.0
 
 
 class StandbySearch:
     """`clock` is the loop's; `cpu_clock` measures the search."""
 
     def __init__(self, clock: Callable[[], float], cpu_clock: Callable[[], float] = time.thread_time) -> None:
-        self._clock, self._cpu_clock = clock, cpu_clock
+        self._clock = clock
+        self._cpu_clock = cpu_clock
         self._inputs: Tuple[object, ...] = ()
         self._found: Mapping[str, str] = {}
         self._paused_until = float("-inf")
@@ -30,7 +33,8 @@ class StandbySearch:
         inputs = cluster, ledger, nodes.down, unfit, nodes.awaited, nodes.held
         if self._clock() >= self._paused_until and inputs != self._inputs:
             began = self._cpu_clock()
-            self._found, self._inputs = groups_without_standby(cluster, nodes, ledger), inputs
+            self._found = groups_without_standby(cluster, nodes, ledger)
+            self._inputs = inputs
             took_s = self._cpu_clock() - began
             if took_s > _SLOW_S:
                 self._paused_until = self._clock() + min(took_s * _PAUSE_FACTOR, _LONGEST_PAUSE_S)

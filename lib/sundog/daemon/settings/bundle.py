@@ -88,7 +88,8 @@ class Shelf:
     """The bundles on this node, by digest, and /etc/sundog."""
 
     def __init__(self, kept: str, etc: str) -> None:
-        self.kept, self.etc = kept, etc
+        self.kept = kept
+        self.etc = etc
 
     def put(self, bundle: Bundle) -> None:
         """Keep it until the ledger names it. Raises NotKept."""
@@ -130,7 +131,11 @@ class BundleServer:
     """Answers the other nodes on the given addresses."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, shelf: Shelf, key: bytes, current: Bundle, tell: Tell) -> None:
-        self.loop, self.shelf, self.key, self.current, self.tell = loop, shelf, key, current, tell
+        self.loop = loop
+        self.shelf = shelf
+        self.key = key
+        self.current = current
+        self.tell = tell
         self._certificate: "Optional[asyncio.Future[Optional[Certificate]]]" = None     # made for the first who asks
         self._servers: Dict[Tuple[str, int], asyncio.AbstractServer] = {}
         self._addresses: List[Tuple[str, int]] = []
@@ -140,7 +145,8 @@ class BundleServer:
 
     async def open(self, addresses: List[Tuple[str, int]]) -> None:
         """Listen on these addresses and no others; one that is not there yet is tried again each second."""
-        known, self._addresses = self._addresses, addresses
+        known = self._addresses
+        self._addresses = addresses
         for gone in self._servers.keys() - addresses:
             self._servers.pop(gone).close()
         for address, port in addresses:
@@ -197,7 +203,8 @@ class BundleServer:
         return await self._proven(line, b"client", challenge, certificate.der), line
 
     async def _proven(self, reader: Union[asyncio.StreamReader, sealed.Ciphered], *about: bytes) -> bytes:
-        digest, proof = await reader.readexactly(sealed.SIZE), await reader.readexactly(sealed.SIZE)
+        digest = await reader.readexactly(sealed.SIZE)
+        proof = await reader.readexactly(sealed.SIZE)
         if not sealed.holds(proof, self.key, *about, digest):
             raise FetchFailed("who asks has another key")
         return digest

@@ -28,12 +28,14 @@ def in_force(shelf: Shelf, laid_out: str, types: Mapping[str, type], runs: Calla
         before = _before(shelf, laid_out, types, runs)
         if before is None:
             raise
-        source, files = _text(path), {name: _text(named(shelf.etc, name)) for name in before.files}
+        source = _text(path)
+        files = {name: _text(named(shelf.etc, name)) for name in before.files}
     else:
         before = None if found.digest == laid_out else _before(shelf, laid_out, types, runs)
         if before is None or _works_alike(before, found):
             return found, ""
-        source, files = found.source, dict(found.files)
+        source = found.source
+        files = dict(found.files)
     aside = install(source, files, os.path.join(shelf.etc, ASIDE))
     shelf.install(Bundle(before.source, before.files))
     return before, aside

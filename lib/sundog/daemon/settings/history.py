@@ -58,7 +58,9 @@ class History:
     """
 
     def __init__(self, folder: str, superseded_by: Callable[[], int] = lambda: 0) -> None:
-        self._folder, self._lock, self._superseded_by = folder, threading.RLock(), superseded_by
+        self._folder = folder
+        self._lock = threading.RLock()
+        self._superseded_by = superseded_by
 
     def keep(self, version: int, cluster: Cluster, change: str = "") -> None:
         """Raises OSError."""

@@ -38,7 +38,8 @@ class Identity:
 
     def __init__(self, folder: str, cluster: Cluster, runs: Callable[[], bool], name: Optional[str] = None) -> None:
         self._given = name
-        kept_name, kept_key = os.path.join(folder, "name"), os.path.join(folder, "key")
+        kept_name = os.path.join(folder, "name")
+        kept_key = os.path.join(folder, "key")
         self.name = _decided(lambda: self._name(cluster), _name_in(kept_name, cluster), runs)
         if cluster.single and not os.path.lexists(cluster.key_file):
             write_whole(cluster.key_file, written(os.urandom(32)), 0o600)       # no other host has to share it

@@ -28,8 +28,12 @@ class LayoutReports:
 
     def __init__(self, settlement: Settlement, peers: Peers, run: str,
                  begin: Callable[[Coroutine[Any, Any, None]], None]) -> None:
-        self._settlement, self._peers, self._run, self._begin = settlement, peers, run, begin
-        self._loop, self._name = settlement.loop, settlement.name
+        self._settlement = settlement
+        self._peers = peers
+        self._run = run
+        self._begin = begin
+        self._loop = settlement.loop
+        self._name = settlement.name
         self._reports: Dict[str, Report] = {}
         self._sending = False
         self._changed = asyncio.Event()
@@ -58,7 +62,8 @@ class LayoutReports:
         """Until the others have been told that nothing fails any more."""
         while self._changed.is_set() or self._settlement.failures:
             self._changed.clear()
-            members, causes = self._peers.up(), self._settlement.failures
+            members = self._peers.up()
+            causes = self._settlement.failures
             await self._peers.ask_all({"op": "layout-report", "node": self._name,
                                        "run": self._run, "causes": causes}, members)
             until = self._loop.time() + REPORT_EACH_S

@@ -36,7 +36,10 @@ class SecretReplicator:
     def __init__(self, loop: asyncio.AbstractEventLoop, store: SecretStore, peers: Peers,
                  members: Callable[[], Mapping[str, Member]], tell: Callable[[str, str, str], None]) -> None:
         self.store = store
-        self._loop, self._peers, self._members, self._tell = loop, peers, members, tell
+        self._loop = loop
+        self._peers = peers
+        self._members = members
+        self._tell = tell
         self._offers: Dict[str, Offer] = {}
         self._has_secrets = asyncio.Event()
         self._turns = asyncio.Semaphore(_AT_ONCE)
@@ -59,7 +62,8 @@ class SecretReplicator:
             await asyncio.sleep(_LOOK_S)
 
     def _is_due(self, node: str) -> bool:
-        offer, member = self._offers.get(node), self._members().get(node)
+        offer = self._offers.get(node)
+        member = self._members().get(node)
         if offer is None or self._loop.time() >= offer.due_at:
             return True
         return member is not None and member.joined and member != offer.member
@@ -73,7 +77,8 @@ class SecretReplicator:
 
     async def send(self, node: str) -> str:
         """Bring one node up to date. Returns why that failed, or ""."""
-        member, failure = self._members().get(node), ""
+        member = self._members().get(node)
+        failure = ""
         try:
             async with self._turns:
                 await self._exchange(node)

@@ -64,9 +64,19 @@ class Settlement:
     def __init__(self, loop: asyncio.AbstractEventLoop, pool: Executor, cluster: Cluster, name: str, key: bytes,
                  shelf: Shelf, types: Mapping[str, type], execution: Execution, ledger: Callable[[], Ledger], ask: Ask,
                  apply_to_smf: Callable[[Cluster], None], happen: Callable[[Event], None], tell: Tell) -> None:
-        self.loop, self.pool, self.cluster, self.name, self.key = loop, pool, cluster, name, key
-        self.shelf, self.types, self.execution = shelf, types, execution
-        self.ledger, self.ask, self.apply_to_smf, self.happen, self.tell = ledger, ask, apply_to_smf, happen, tell
+        self.loop = loop
+        self.pool = pool
+        self.cluster = cluster
+        self.name = name
+        self.key = key
+        self.shelf = shelf
+        self.types = types
+        self.execution = execution
+        self.ledger = ledger
+        self.ask = ask
+        self.apply_to_smf = apply_to_smf
+        self.happen = happen
+        self.tell = tell
         self.server = BundleServer(loop, shelf, key, Bundle(cluster.source, cluster.files), tell)
         self.link_states: LinkStates = lambda peer: {}
         # Links or timing edited by hand are a repair: the configuration that they replace must not come back.
@@ -82,14 +92,16 @@ class Settlement:
         self.outside = ""                               # why this host belongs to the cluster no more, or not yet
         self._late: "Optional[asyncio.Task[None]]" = None       # lays out what was in force before this run began
         self._unmade: Tuple[str, ...] = ()              # groups whose instances are not there yet, or are others
-        self._files, self._over = threading.Lock(), False
+        self._files = threading.Lock()
+        self._over = False
         self._written: "Optional[asyncio.Future[None]]" = None  # the last that a thread has put, or puts, in force
         #: Group -> why its instances could not be set up here. Such a group does not start on this host.
         self.refused: Mapping[str, str] = {}
         self._trouble = ""                              # why this host does not take the configuration at all
         self.failures_changed: Callable[[], None] = lambda: None
         self.groups_changed: Callable[[Set[str]], None] = lambda groups: None
-        self._attempts, self._retry_now = 0, False
+        self._attempts = 0
+        self._retry_now = False
         self._pauses = Pauses(execution)
 
     async def open(self) -> None:
@@ -120,7 +132,8 @@ class Settlement:
         self._late = self._tasks.begin(self._catch_up(lay_out))
 
     async def _catch_up(self, lay_out: Callable[[], None]) -> None:
-        until, pause_s = self.loop.time() + _HELD_FOR_S, _AGAIN_S
+        until = self.loop.time() + _HELD_FOR_S
+        pause_s = _AGAIN_S
 
         def held_up(trouble: str) -> None:
             if self.loop.time() >= until:
@@ -155,7 +168,8 @@ class Settlement:
         return {}
 
     def _made(self, refused: Mapping[str, str]) -> None:
-        before, self.refused = self.refused, refused
+        before = self.refused
+        self.refused = refused
         self._unmade = tuple(name for name in refused if name in self.cluster.groups)
         self.execution.hold(self._unmade)
         if refused != before:
@@ -170,7 +184,8 @@ class Settlement:
 
     async def outcome(self, version: int) -> Dict[str, str]:
         """`failures`, once this host has dealt with that configuration. What SMF has refused is tried again first."""
-        began_at, attempts = self.loop.time(), self._attempts
+        began_at = self.loop.time()
+        attempts = self._attempts
         self._retry_now = self._retry_now or bool(self._trouble)
         while self.loop.time() < began_at + LAID_OUT_WITHIN_S:
             waited_s = self.loop.time() - began_at
@@ -267,7 +282,8 @@ class Settlement:
             return {"ok": True, "text": "this configuration is in force already", "version": ledger.config_version}
         self._asked.add(bundle.digest)
         self.shelf.put(bundle)
-        names, groups = voters.wanted(new), ",".join(change.removed + change.changed)
+        names = voters.wanted(new)
+        groups = ",".join(change.removed + change.changed)
         extends = self.extensible(change, new)
         if change.coming or change.going:
             said = await self._ask_for_nodes(groups, ",".join(new.nodes), bundle.digest, names, extends)
@@ -382,15 +398,19 @@ class Settlement:
     async def _insist(self, what: str, attempt: Callable[[], Coroutine[Any, Any, Result]],
                       failed: Callable[[str], None] = lambda trouble: None) -> Result:
         """Again and again, until it succeeds; the same trouble is told once, and `failed` each time."""
-        trouble, began_at, pause_s = "", self.loop.time(), _AGAIN_S
+        trouble = ""
+        began_at = self.loop.time()
+        pause_s = _AGAIN_S
         while True:
-            version, refused = self.ledger().config_version, False
+            version = self.ledger().config_version
+            refused = False
             try:
                 result = await attempt()
                 self._set_trouble("")
                 return result
             except SundogError as error:
-                again, refused = str(error), isinstance(error, LayoutFailed)
+                again = str(error)
+                refused = isinstance(error, LayoutFailed)
             except OSError as error:
                 again = str(not_kept(error, "a file of this host"))
             if again != trouble:
@@ -466,7 +486,8 @@ class Settlement:
 
     def _follow(self, order: FetchConfig, bundle: Bundle, new: Cluster, change: Diff,
                 refused: Mapping[str, str]) -> None:
-        self.cluster, self.outside = new, ""
+        self.cluster = new
+        self.outside = ""
         self.server.current = bundle
         if change.heartbeats:
             self._tasks.begin(self.open())
@@ -509,7 +530,8 @@ class Settlement:
     def _addresses(self, other: str) -> List[Tuple[str, int]]:
         if other not in self.cluster.nodes or other == self.name:
             return []
-        seats, own = paths.seats(self.cluster, other), paths.seats(self.cluster, self.name)
+        seats = paths.seats(self.cluster, other)
+        own = paths.seats(self.cluster, self.name)
         return [seat for link, seat in seats.items() if link in own]
 
 

@@ -24,12 +24,15 @@ PATIENCE_S = 15.0
 _AGAIN_S = 0.5
 #: A start method waits 15 s for its permit.
 _BEFORE_START_S = 8.0
-_CHECK_S, _UNPROVEN_S = 5.0, 3.0
+_CHECK_S = 5.0
+_UNPROVEN_S = 3.0
 
 
 class StopConfirmer:
     def __init__(self, daemon: Coordinator, scanner: StrayScanner) -> None:
-        self._daemon, self._scanner, self._probes = daemon, scanner, scanner.probes
+        self._daemon = daemon
+        self._scanner = scanner
+        self._probes = scanner.probes
 
     def after_stop(self, group: Group, gentle: bool) -> Optional[Coroutine[Any, Any, str]]:
         """Return the confirmation of a stop that SMF has finished, or None if it needs none.
@@ -79,7 +82,8 @@ class StopConfirmer:
 
     async def _await_no(self, group: str, one: Resource, gentle: bool) -> str:
         """Wait until the probe says no. A probe that cannot tell fails no stop, unless it has said yes before."""
-        loop, key = self._daemon.loop, (group, one.name)
+        loop = self._daemon.loop
+        key = (group, one.name)
         began_at = loop.time()
         try:
             # A probe of the floating address may hang now that the address is gone, so only a proven one is awaited.

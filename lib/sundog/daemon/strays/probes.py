@@ -28,9 +28,12 @@ LINGERS = ("its probe still says yes on this node after the resource has ended, 
 
 class StandbyProbes:
     def __init__(self, daemon: Coordinator, host: Surroundings, peers: Peers, path: str) -> None:
-        self._daemon, self._host, self._peers = daemon, host, peers
+        self._daemon = daemon
+        self._host = host
+        self._peers = peers
         self.trust = ProbeTrust(path)
-        self._running, self._exchanging = asyncio.Semaphore(_AT_ONCE), asyncio.Lock()
+        self._running = asyncio.Semaphore(_AT_ONCE)
+        self._exchanging = asyncio.Lock()
         self._comparing: Set[str] = set()
         self._exchanged: Dict[str, Tuple[int, FrozenSet[str], float]] = {}      # epoch, facts, when
         self._warned: Set[str] = set()
@@ -72,7 +75,8 @@ class StandbyProbes:
 
     def judge(self, group: str, one: Resource, says_yes: bool) -> Optional[bool]:
         """Take an answer from this host, where the resource is stopped. Return whether it runs; None: not known."""
-        key, daemon = probe_key(group, one), self._daemon
+        key = probe_key(group, one)
+        daemon = self._daemon
         if says_yes and daemon.node.leader is None and not self.trust.is_trusted(key, False):
             return None                 # without a leader the ledger may be too old to say where the group runs
         has_failed = any(failure.node == daemon.name for failure in self._entry(group).failures)
@@ -141,7 +145,9 @@ class StandbyProbes:
         return {"facts": sorted(self.trust.facts(key)), "online": online}
 
     async def _compare_with_owner(self, group: str, one: Resource, said_yes: bool) -> None:
-        key, entry, now = probe_key(group, one), self._entry(group), self._daemon.loop.time()
+        key = probe_key(group, one)
+        entry = self._entry(group)
+        now = self._daemon.loop.time()
         try:
             async with self._exchanging:
                 if not said_yes and LOCAL not in self.trust.facts(key) and await self._differs(group, one, entry):

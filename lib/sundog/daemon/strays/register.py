@@ -18,7 +18,8 @@ from sundog.kinds import Activity
 #: a pool whose disks hang cannot be checked, and writes again when they are back.
 UNCONFIRMED_S = 120.0
 #: Limits on the size of a heartbeat.
-_TEXTS, _LONGEST_TEXT = 16, 220
+_TEXTS = 16
+_LONGEST_TEXT = 220
 
 Key = Tuple[str, str]                   # group, resource
 
@@ -44,7 +45,9 @@ class StrayRegister:
     """`log` takes a journal entry: code, severity, text, group."""
 
     def __init__(self, node: str, path: str, log: Callable[[str, str, str, str], None]) -> None:
-        self._node, self._path, self._log = node, path, log
+        self._node = node
+        self._path = path
+        self._log = log
         self.sightings: Dict[Key, Sighting] = {}
         with contextlib.suppress(OSError, ValueError, TypeError), open(path, encoding="utf-8") as file:
             self.sightings = {(group, name): Sighting(Activity(*activity), float(seen_at), overlapped)

@@ -28,7 +28,9 @@ from sundog.resource import trait
 from sundog.resource.parts.activity import has_check, probe_command
 
 TICK_S = 1.0
-_ALL_EACH, _STRAYS_EACH = 10, 2         # ticks
+# ticks
+_ALL_EACH = 10
+_STRAYS_EACH = 2
 #: Ticks after a start elsewhere at which an unsettled probe is run: the server may need some time to answer.
 _LEARNING_AT = (0, 1, 3, 6)
 
@@ -39,7 +41,9 @@ class StrayScanner:
     """`changed` is called when the reports change."""
 
     def __init__(self, daemon: Coordinator, host: Surroundings, probes: StandbyProbes, path: str) -> None:
-        self._daemon, self._host, self.probes = daemon, host, probes
+        self._daemon = daemon
+        self._host = host
+        self.probes = probes
         self.register = StrayRegister(daemon.name, path, daemon.tell)
         self.changed: Callable[[], None] = lambda: None
         #: Resources of groups that are active here, whose restart was refused because they run already.
@@ -70,7 +74,8 @@ class StrayScanner:
 
     def targets(self, groups: Iterable[str]) -> List[Target]:
         """Return the resources of these groups that can be checked on this host now."""
-        configured, found = self._daemon.settlement.cluster.groups, []
+        configured = self._daemon.settlement.cluster.groups
+        found = []
         for group in (configured[name] for name in groups if name in configured):
             found += [(group.name, one) for one in group.resources
                       if self._is_checked(group, one) and self._is_stopped((group.name, one.name))]
@@ -87,7 +92,8 @@ class StrayScanner:
                 self.register.hand_over(key)
         self.refused.intersection_update(self.register.sightings)
         self.register.save()
-        reports, before = self.register.reports(groups), self._reported
+        reports = self.register.reports(groups)
+        before = self._reported
         if self._is_started and reports != before:
             self._reported = reports
             self._daemon.happen(StraysFound(reports))
@@ -101,7 +107,8 @@ class StrayScanner:
     # ---- what is due
 
     def _due_groups(self, tick: int) -> Set[str]:
-        groups, entries = self._daemon.settlement.cluster.groups, self._daemon.node.ledger.groups
+        groups = self._daemon.settlement.cluster.groups
+        entries = self._daemon.node.ledger.groups
         due = self.register.groups() if tick % _STRAYS_EACH == 0 else set()
         for name, group in groups.items():
             entry = entries.get(name, NEW)
@@ -152,7 +159,8 @@ class StrayScanner:
         return [self._begin_batch(batch) for batch in (*batches, *by_type.values())]
 
     def _begin_batch(self, batch: List[Target]) -> "asyncio.Future[None]":
-        began_at, ended = self._daemon.loop.time(), self._daemon.loop.create_future()
+        began_at = self._daemon.loop.time()
+        ended = self._daemon.loop.create_future()
         keys = [(group, one.name) for group, one in batch]
         self._began_at.update(dict.fromkeys(keys, began_at))
         self._checking.update(keys)
@@ -200,7 +208,8 @@ class StrayScanner:
     def _accepts(self, target: Target, starts: Tuple[int, int], began_at: float) -> bool:
         """Is a result still of use? A check that a start has overtaken may have seen the cluster's own copy."""
         group, one = target
-        key, configured = (group, one.name), self._daemon.settlement.cluster.groups.get(group)
+        key = (group, one.name)
+        configured = self._daemon.settlement.cluster.groups.get(group)
         if configured is None or one not in configured.resources or starts != self._starts(group) \
                 or not self._is_stopped(key) or began_at < self._answered_at.get(key, began_at):
             return False
@@ -208,7 +217,8 @@ class StrayScanner:
         return True
 
     def _is_contested(self, group: str) -> bool:
-        ledger, me = self._daemon.node.ledger, self._daemon.name
+        ledger = self._daemon.node.ledger
+        me = self._daemon.name
         entry = ledger.groups.get(group, NEW)
         has_other_owner = entry.state != OFFLINE and entry.owner != me and not is_lost(entry, ledger)
         return has_other_owner or any(stray.node != me for stray in entry.strays)

@@ -10,14 +10,18 @@ from sundog.daemon.strays.scanner import StrayScanner
 from sundog.peers import Peers
 
 #: With the leader's answer this stays within the 30 s that a client waits.
-CHECK_S, _ANSWER_S, _RECORDED_S = 6.0, 8.0, 3.0
+CHECK_S = 6.0
+_ANSWER_S = 8.0
+_RECORDED_S = 3.0
 _AGAIN_S = 0.05
 _NAMED = 3
 
 
 class StraySurvey:
     def __init__(self, daemon: Coordinator, scanner: StrayScanner, peers: Peers) -> None:
-        self._daemon, self._scanner, self._peers = daemon, scanner, peers
+        self._daemon = daemon
+        self._scanner = scanner
+        self._peers = peers
 
     async def check_here(self, group: str) -> Dict[str, Any]:
         """Check one group on this host, or all groups for ""."""
@@ -60,7 +64,8 @@ class StraySurvey:
         return True
 
     def _notes(self, answers: Mapping[str, Mapping[str, Any]]) -> List[str]:
-        entries, members = self._daemon.node.ledger.groups, self._daemon.members()
+        entries = self._daemon.node.ledger.groups
+        members = self._daemon.members()
         found = sorted({name for answer in answers.values() for name in answer.get("strays", ())})
         notes = [f"group {name} is {stray}" for name in found for stray in entries.get(name, NEW).strays]
         unchecked = sorted(node for node, answer in answers.items() if node in members and not answer.get("complete"))

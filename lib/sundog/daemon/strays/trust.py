@@ -27,13 +27,17 @@ from sundog.config.install import write_whole
 from sundog.config.model import Cluster, Resource
 from sundog.resource.parts.activity import probe_command
 
-FIRST_NO, LOCAL, IDLE_YES = "first-no", "local", "idle-yes"
+FIRST_NO = "first-no"
+LOCAL = "local"
+IDLE_YES = "idle-yes"
 SHARED = frozenset({FIRST_NO, LOCAL, IDLE_YES})
 #: This node has had its first answer. Not exchanged.
 _ANSWERED = "answered"
 #: Not exchanged either. On this node the probe has said no since the last start; has said yes without that; has said no
 #: after some graceful stop.
-_CLEARED, _LINGERS, _STOP_CLEARS = "cleared", "lingers", "stop-clears"
+_CLEARED = "cleared"
+_LINGERS = "lingers"
+_STOP_CLEARS = "stop-clears"
 _FILE_TEST = re.compile(r"\s*(\S*/)?(test|\[\[?)\s+-[efsrSL]\s+[^;&|`(]+")
 
 
@@ -138,7 +142,8 @@ class ProbeTrust:
 
     def take_unsaved(self) -> bytes:
         """Return the text for `save`, or nothing if the file is up to date."""
-        is_saved, self._is_saved = self._is_saved, True
+        is_saved = self._is_saved
+        self._is_saved = True
         return b"" if is_saved else json.dumps({key: sorted(facts) for key, facts in self._facts.items()}).encode()
 
     def save(self, text: bytes) -> None:

@@ -12,7 +12,10 @@ from sundog.fence.parts.disks import each, left, refuse_strangers
 from sundog.solaris.run import Run, run
 from sundog.solaris.sgpersist import REGISTRANTS_ONLY, Conflict, Disk, Reservation
 
-HELD, OPEN, BARRED, KEYLESS = "held", "open", "barred", "keyless"
+HELD = "held"
+OPEN = "open"
+BARRED = "barred"
+KEYLESS = "keyless"
 
 
 class Claim(NamedTuple):
@@ -42,7 +45,8 @@ def claim_all(paths: Sequence[str], by: Claimant, within_s: float,
 
 def claim(disk: Disk, by: Claimant, until: float) -> Claim:
     """Do what is to be done about one disk. Blocks until the instant `until`. Raises FenceFailed, ReservationFailed."""
-    keys, held = disk.keys(left(until)), disk.reservation(left(until))
+    keys = disk.keys(left(until))
+    held = disk.reservation(left(until))
     refuse_strangers(disk, by.cluster, keys, held)
     # A key from before may be that of another path, or of another port of this host: it is put there again.
     put = (by.key not in keys or disk.path not in by.known) and by.may()

@@ -7,7 +7,9 @@ from sundog.config.sections.fencing import name_of
 from sundog.errors import ConfigProblem, SundogError
 from sundog.link.key import password_of
 
-ON, OFF, UNKNOWN = "on", "off", "unknown"
+ON = "on"
+OFF = "off"
+UNKNOWN = "unknown"
 
 
 class FenceFailed(SundogError):
@@ -34,11 +36,13 @@ class Device:
     """
     bars = False
     resumes = False                     # OFF may mean suspended: then it goes on where it was when it is switched on
-    found, done = "says that it was off already", "switched it off and says so"
+    found = "says that it was off already"
+    done = "switched it off and says so"
     unsaid = "ask it by hand: it must say one of them"      # what to do about UNKNOWN
 
     def __init__(self, level: FenceLevel, node: str) -> None:
-        self.level, self.node = level, node
+        self.level = level
+        self.node = node
         self.name = name_of(level)
 
     def ready(self) -> None:

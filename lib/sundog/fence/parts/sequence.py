@@ -68,7 +68,8 @@ def switch_off(device: Device, clock: Callable[[], float] = time.monotonic,
         try:
             state = device.status(_left(device, until, clock, trouble))
         except SundogError as error:
-            state, trouble = UNKNOWN, error
+            state = UNKNOWN
+            trouble = error
         if state == OFF:
             return Off(not was_off, f"{device.name} {device.done}", device.bars)
         _left(device, until, clock, trouble)

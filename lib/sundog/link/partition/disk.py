@@ -51,9 +51,12 @@ class SlotDisk(Passive):
     """
 
     def __init__(self, device: str, cluster: str, nodes: Tuple[str, ...], name: str, key: bytes) -> None:
-        self.device, self.name, self.key = device, name, key
+        self.device = device
+        self.name = name
+        self.key = key
         self._sealing = accepted(key)[0]                # what the label was made with: all who use the disk have that
-        self.cluster_name, self.cluster = cluster, cluster_id(cluster)
+        self.cluster_name = cluster
+        self.cluster = cluster_id(cluster)
         self.nodes = nodes
         self.life = ""
         self._fd: Optional[int] = None
@@ -84,7 +87,8 @@ class SlotDisk(Passive):
 
     def close(self) -> None:
         if self._fd is not None:
-            fd, self._fd = self._fd, None
+            fd = self._fd
+            self._fd = None
             os.close(fd)
 
     # ---- label
@@ -100,7 +104,8 @@ class SlotDisk(Passive):
             if absent:
                 self._write_label(label._replace(slots=label.slots + absent))
                 label = self._read_back()
-            self._slots, self.life = label.slots, label.life
+            self._slots = label.slots
+            self.life = label.life
             self._check_size()
             self._resume()
         except (OSError, SundogError):
@@ -196,7 +201,8 @@ class SlotDisk(Passive):
         if not self._flushed or sequence >= self._flushed + _FLUSHED_EACH or _counts(self._kept, block):
             os.fsync(self._file())
             self._flushed = sequence
-        self._sequence, self._kept = sequence, block
+        self._sequence = sequence
+        self._kept = block
 
     def _must_be_the_same(self) -> None:
         """What was just read counts for `life` only if nothing that was acknowledged in it was lost before."""
@@ -242,7 +248,8 @@ class SlotDisk(Passive):
             return None
         _, cluster, sequence, length = _SLOT_HEAD.unpack_from(raw)
         end = _SLOT_HEAD.size + length
-        text, mac = raw[:end], raw[end:end + _MAC]
+        text = raw[:end]
+        mac = raw[end:end + _MAC]
         if cluster != self.cluster or not hmac.compare_digest(self._mac(name, text), mac):
             return None
         if raw[:8] != _SLOT_MAGIC:

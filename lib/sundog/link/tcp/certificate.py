@@ -51,7 +51,8 @@ def write_certificate(settings: str, days: int, key: str, made: str, run: Run = 
 def certificate(run: Run = run) -> Certificate:
     """A new one. Raises SundogError."""
     with tempfile.TemporaryDirectory(prefix="sundog-") as folder:           # mode 0700
-        key, made = os.path.join(folder, "key"), os.path.join(folder, "certificate")
+        key = os.path.join(folder, "key")
+        made = os.path.join(folder, "certificate")
         write_certificate(_REQUEST, 1, key, made, run)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.minimum_version = ssl.TLSVersion.TLSv1_2

@@ -22,8 +22,11 @@ LARGEST = 4 << 20                       # a message: a block of every node
 LARGEST_UNPROVEN = 1024
 HELLO = struct.Struct(">7sB8s32s")
 LENGTH = struct.Struct(">I")
-PROOF, REFUSAL, SEALED = b"P", b"R", b"S"
-MAGIC, VERSION = b"SUNDOGW", 1
+PROOF = b"P"
+REFUSAL = b"R"
+SEALED = b"S"
+MAGIC = b"SUNDOGW"
+VERSION = 1
 _FRESH = 32
 _MAC = 32
 
@@ -52,7 +55,8 @@ def challenge(key: bytes, said: bytes) -> bytes:
 
 def proves(key: bytes, said: bytes, challenged: bytes) -> bool:
     """Has the witness that sent this challenge the key?"""
-    fresh, proof = challenged[1:1 + _FRESH], challenged[1 + _FRESH:]
+    fresh = challenged[1:1 + _FRESH]
+    proof = challenged[1 + _FRESH:]
     return challenged[:1] == PROOF \
         and hmac.compare_digest(hmac.digest(key, b"witness" + said + fresh, "sha256"), proof)
 
@@ -67,7 +71,9 @@ def answer(key: bytes, said: bytes, challenged: bytes, name: str) -> bytes:
 
 def prover(key: bytes, said: bytes, challenged: bytes, answered: bytes) -> str:
     """The name of the node that gave this answer. Raises NotProven."""
-    fresh, proof, name = challenged[1:1 + _FRESH], answered[1:1 + _MAC], answered[1 + _MAC:]
+    fresh = challenged[1:1 + _FRESH]
+    proof = answered[1:1 + _MAC]
+    name = answered[1 + _MAC:]
     wanted = hmac.digest(key, b"node" + said + fresh + name, "sha256")
     if answered[:1] != PROOF or not hmac.compare_digest(wanted, proof):
         raise NotProven("the node has another key for this cluster")
@@ -86,7 +92,8 @@ class Seal:
 
     def open(self, message: bytes) -> bytes:
         """Raises NotProven."""
-        mac, text = message[1:1 + _MAC], message[1 + _MAC:]
+        mac = message[1:1 + _MAC]
+        text = message[1 + _MAC:]
         if message[:1] != SEALED or not hmac.compare_digest(self._mac(text), mac):
             raise NotProven("a message that the other side did not send here")
         return text

@@ -12,7 +12,11 @@ from sundog.link.tcp import sealed
 from sundog.link.tcp.certificate import guests_context
 
 #: What a coordinator does with a key. One of the first release, or without openssl, does not tell.
-SPEAKS, ACCEPTS, REFUSES, UNKNOWN, SILENT = "speaks", "accepts", "refuses", "unknown", "silent"
+SPEAKS = "speaks"
+ACCEPTS = "accepts"
+REFUSES = "refuses"
+UNKNOWN = "unknown"
+SILENT = "silent"
 _WITHIN_S = 5.0
 
 

@@ -29,7 +29,8 @@ def challenge(key: bytes) -> bytes:
 
 def offered(key: bytes, challenged: bytes) -> bool:
     """Does who sent this challenge have the key, and know TLS?"""
-    fresh, mark = challenged[:_FRESH], challenged[_FRESH:]
+    fresh = challenged[:_FRESH]
+    mark = challenged[_FRESH:]
     return any(hmac.compare_digest(_mark(one, fresh), mark) for one in accepted(key))
 
 
@@ -54,8 +55,10 @@ class Ciphered:
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, context: ssl.SSLContext,
                  server: bool) -> None:
-        self._reader, self._writer = reader, writer
-        self._in, self._out = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self._reader = reader
+        self._writer = writer
+        self._in = ssl.MemoryBIO()
+        self._out = ssl.MemoryBIO()
         self._tls = context.wrap_bio(self._in, self._out, server_side=server)
 
     async def readexactly(self, size: int) -> bytes:

@@ -1,7 +1,10 @@
 """Values as LDAP and certificates have them: a tag, a length, and what is in it (BER; X.690)."""
 from typing import Iterator, Tuple
 
-INTEGER, TEXT, ENUMERATED, SEQUENCE = 0x02, 0x04, 0x0A, 0x30
+INTEGER = 0x02
+TEXT = 0x04
+ENUMERATED = 0x0A
+SEQUENCE = 0x30
 
 
 def value(tag: int, *inside: bytes) -> bytes:
@@ -14,7 +17,8 @@ def value(tag: int, *inside: bytes) -> bytes:
 
 def head_of(data: bytes) -> Tuple[int, int]:
     """The tag's and length's own length, and that of what is in it. Raises IndexError where more has to come."""
-    length, head = data[1], 2
+    length = data[1]
+    head = 2
     if length & 0x80:
         head += length & 0x7F
         if len(data) < head:

@@ -5,7 +5,9 @@ from typing import Optional
 
 from sundog.monitor.parts.ber import parts
 
-_VERSION, _UTC_TIME, _TIME = 0xA0, 0x17, 0x18
+_VERSION = 0xA0
+_UTC_TIME = 0x17
+_TIME = 0x18
 
 
 def end_of(der: bytes) -> Optional[float]:

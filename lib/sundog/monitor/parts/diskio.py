@@ -8,7 +8,8 @@ from sundog.monitor.parts.talk import Call
 from sundog.monitor.parts.verdicts import Missing, NotServed, NotTold
 from sundog.text import clean
 
-DD, FILE = "/usr/bin/dd", ".sundog-monitor"
+DD = "/usr/bin/dd"
+FILE = ".sundog-monitor"
 #: O_EXCL follows no link that the directory's owner has planted.
 PROGRAM = """import os, sys, time
 how, path = sys.argv[1:]

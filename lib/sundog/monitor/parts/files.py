@@ -25,7 +25,8 @@ class File:
     """What a driver reads from and writes to; it may believe a length that a server has made up."""
 
     def __init__(self, talk: Any) -> None:
-        self._talk, self._out = talk, b""
+        self._talk = talk
+        self._out = b""
 
     def read(self, count: int) -> bytes:
         if count > MOST_IN_ALL:
@@ -37,7 +38,8 @@ class File:
         self._out += data
 
     def flush(self) -> None:
-        data, self._out = self._out, b""
+        data = self._out
+        self._out = b""
         with suppress(NotServed):       # why it has hung up stands in what it has said
             self._talk.send(data)
 

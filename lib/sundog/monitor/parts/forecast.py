@@ -9,9 +9,11 @@ from typing import List, Optional, Sequence, Tuple
 from sundog.config.install import write_whole
 
 FOLDER = "/var/sundog/filling"
-HOUR_S, DAY_S = 3600, 86400
+HOUR_S = 3600
+DAY_S = 86400
 #: Three days outweigh a nightly dump that is deleted in the morning.
-KEPT, FEWEST = 72, 6
+KEPT = 72
+FEWEST = 6
 WEEKDAYS = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
 
 Sample = Tuple[int, int]                # time, bytes in use
@@ -43,7 +45,8 @@ def seconds_left(samples: Sequence[Sample], available: int) -> Optional[float]:
 
 def day(now: float, then: float) -> str:
     """"today", "on Thursday", or a date, by this host's calendar."""
-    today, other = time.localtime(now), time.localtime(then)
+    today = time.localtime(now)
+    other = time.localtime(then)
     if today[:3] == other[:3]:
         return "today"
     return f"on {WEEKDAYS[other.tm_wday] if then - now < 6 * DAY_S else time.strftime('%Y-%m-%d', other)}"

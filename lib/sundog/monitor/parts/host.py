@@ -7,7 +7,8 @@ from sundog.monitor.parts.verdicts import NotServed, NotTold, shown
 from sundog.solaris.run import Done, run
 from sundog.text import clean
 
-KSTAT, PGREP = "/usr/bin/kstat", "/usr/bin/pgrep"
+KSTAT = "/usr/bin/kstat"
+PGREP = "/usr/bin/pgrep"
 
 
 class Percent(Field):

@@ -13,7 +13,9 @@ from typing import List, Sequence, Tuple
 from sundog.solaris import process
 from sundog.solaris.run import Done, spawn
 
-ZLOGIN, SHELL, PLAIN_SHELL = "/usr/sbin/zlogin", "/bin/bash", "/bin/sh"
+ZLOGIN = "/usr/sbin/zlogin"
+SHELL = "/bin/bash"
+PLAIN_SHELL = "/bin/sh"
 OPEN = b"+"
 #: Whichever end hangs up first ends both ways, also while connecting. The bash of a Solaris 10 zone has no `wait -n`.
 SCRIPT = ("exec 4<&0; {{ read <&4; kill -9 $$; }} & exec 3<>/dev/{kind}/{host}/{port}; failed=$?; "

@@ -13,7 +13,8 @@ REFUSALS = (401, 403, 407, 429)
 NOT_FOUND = (404, 410)
 #: A name that no server has an account for, so that no account is locked.
 NO_USER = "sundog-no-such-user"
-_COMPRESSIONS, _OTHER_COMPRESSIONS = ("gzip", "x-gzip", "deflate"), ("br", "zstd", "compress")
+_COMPRESSIONS = ("gzip", "x-gzip", "deflate")
+_OTHER_COMPRESSIONS = ("br", "zstd", "compress")
 #: How far into a page its own word on its character set is looked for.
 HEAD_BYTES = 4096
 #: What browsers take these names for (WHATWG Encoding): pages use the additions of Windows without saying so.
@@ -132,7 +133,8 @@ def _decompressed(page: Page, encoding: str) -> Page:
         return page._replace(encoding=encoding) if encoding in _OTHER_COMPRESSIONS or "," in encoding else page
     # A gzip or zlib header; else deflate without one, as some servers send it.
     for window_bits in (32 + zlib.MAX_WBITS, -zlib.MAX_WBITS):
-        body, rest = b"", page.body
+        body = b""
+        rest = page.body
         with suppress(zlib.error):
             while rest and len(body) < MOST_BYTES:      # gzip allows several members in a row
                 stream = zlib.decompressobj(window_bits)

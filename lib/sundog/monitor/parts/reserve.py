@@ -24,7 +24,9 @@ class Reserve:
     def release(self) -> None:
         """Close all, and any that a running look returns later. Does not wait."""
         with self._lock:
-            kept, self._kept, self._released = list(self._kept.values()), {}, True
+            kept = list(self._kept.values())
+            self._kept = {}
+            self._released = True
         if kept:
             try:
                 threading.Thread(target=_close, args=(kept,), daemon=True).start()

@@ -5,8 +5,12 @@ from typing import Optional
 from sundog.monitor.parts.talk import MOST_BYTES, Talk
 from sundog.monitor.parts.verdicts import NotServed, NotTold, foreign
 
-_LAST_FRAGMENT, _AUTH_SYS, _RPC_MISMATCH = 0x80000000, 1, 0
-_PROG_UNAVAIL, _PROG_MISMATCH, _SYSTEM_ERR = 1, 2, 5
+_LAST_FRAGMENT = 0x80000000
+_AUTH_SYS = 1
+_RPC_MISMATCH = 0
+_PROG_UNAVAIL = 1
+_PROG_MISMATCH = 2
+_SYSTEM_ERR = 5
 
 
 def packed(*words: int) -> bytes:
@@ -21,7 +25,8 @@ class Reply:
     """Read from the front. Raises NotTold where it is too short."""
 
     def __init__(self, data: bytes) -> None:
-        self._data, self._at = data, 0
+        self._data = data
+        self._at = 0
 
     def word(self) -> int:
         return int.from_bytes(self.take(4), "big")
@@ -67,7 +72,8 @@ def _check_accepted(reply: Reply, name: str, version: int) -> None:
     if status == _SYSTEM_ERR:
         raise NotServed(f"{name} answers with a system error")
     if status == _PROG_MISMATCH:
-        lowest, highest = reply.word(), reply.word()
+        lowest = reply.word()
+        highest = reply.word()
         served = f"version {lowest}" if lowest == highest else f"versions {lowest} to {highest}"
         raise NotTold(f"{name} serves {served}, not {version}",
                       "set the monitor's 'version' to the NFS version that clients use", tells=True)
@@ -77,7 +83,8 @@ def _check_accepted(reply: Reply, name: str, version: int) -> None:
 
 
 def _record(talk: Talk) -> bytes:
-    record, last = b"", 0
+    record = b""
+    last = 0
     while not last:
         head = talk.exactly(4)
         last, length = divmod(int.from_bytes(head, "big"), _LAST_FRAGMENT)

@@ -46,7 +46,8 @@ class TalkTransport:
     connected = True
 
     def __init__(self, talk: Talk) -> None:
-        self._talk, self._message = talk, b""
+        self._talk = talk
+        self._message = b""
 
     def connect(self) -> None:
         """The Talk is connected already."""
@@ -67,7 +68,8 @@ class TalkTransport:
         self._message = self._talk.exactly(length)
 
     def recv(self, timeout: float) -> bytes:
-        message, self._message = self._message, b""
+        message = self._message
+        self._message = b""
         return message
 
 
@@ -102,7 +104,8 @@ class Smb3Session:
 
     def __init__(self, talk: Talk, user: str, password: str) -> None:
         self._connection = TalkConnection(talk)
-        self._user, self._password = user, password
+        self._user = user
+        self._password = password
 
     def login(self) -> None:
         # With a hash in place of the password the library cannot try Kerberos, whose waits have no limit.

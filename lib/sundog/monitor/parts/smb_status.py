@@ -14,7 +14,8 @@ REFUSES = {0xC0000022: "access denied", 0xC000007F: "no space left", 0xC00000A2:
            0xC000005E: "no domain controller answers", 0xC000006D: "wrong user or password",
            0xC0000071: "the password has expired", 0xC0000072: "the account is disabled",
            0xC0000234: "the account is locked", 0xC0000418: "NTLM is disabled, and the monitor cannot use Kerberos"}
-LOGIN_REFUSED, LOGIN_REMEDY = "it refuses the login", "correct user and password_file, or unlock the account"
+LOGIN_REFUSED = "it refuses the login"
+LOGIN_REMEDY = "correct user and password_file, or unlock the account"
 
 
 class LibraryError(Exception):

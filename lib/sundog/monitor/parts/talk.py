@@ -30,8 +30,11 @@ class Call:
     """The time that a monitor has for its question, and what it has noticed on the way. `zone`: from where it asks."""
 
     def __init__(self, within_s: float, zone: str = "", clock: Callable[[], float] = time.monotonic) -> None:
-        self.within_s, self.zone, self.trusts = within_s, zone, False
-        self._clock, self._until = clock, clock() + within_s
+        self.within_s = within_s
+        self.zone = zone
+        self.trusts = False
+        self._clock = clock
+        self._until = clock() + within_s
         self._warnings: List[str] = []
         self.reserve: Optional[Reserve] = None
         self.verified = False           # the same question has had a good result
@@ -142,11 +145,13 @@ class Talk:
     """A connection. Each method raises NotServed when the server hangs up, NotTold when it takes too long."""
 
     def __init__(self, call: Call, host: str, port: int, kind: str = "tcp") -> None:
-        self.call, self.host = call, host
+        self.call = call
+        self.host = host
         self.where = named(host, port) + (f" in zone {call.zone}" if call.zone else "")
         self.heard = False
         self._carrier = 0               # the process that brings us into a zone
-        self._read, self._received = b"", 0
+        self._read = b""
+        self._received = 0
         if call.zone:
             self._enter(kind, host, port)
         else:
@@ -171,7 +176,8 @@ class Talk:
     def resume(self, call: Call) -> None:
         """Go on under the limits of a later call."""
         if call is not self.call:
-            self.call, self._received = call, 0
+            self.call = call
+            self._received = 0
 
     def _enter(self, kind: str, host: str, port: int) -> None:
         try:
@@ -200,7 +206,8 @@ class Talk:
             raise NotTold(f"{self.where} cannot be reached: {shown(said)}")
 
     def _connected(self, host: str, port: int) -> socket.socket:
-        refused, trouble = False, ""
+        refused = False
+        trouble = ""
         for family, kind, protocol, _, address in _places(host, port):
             line = socket.socket(family, kind, protocol)
             try:
@@ -245,7 +252,8 @@ class Talk:
     def exactly(self, count: int, most: int = MOST_BYTES) -> bytes:
         while len(self._read) < min(count, most):
             self._more("half an answer")
-        data, self._read = self._read[:count], self._read[count:]
+        data = self._read[:count]
+        self._read = self._read[count:]
         return data
 
     def rest(self) -> bytes:
@@ -270,7 +278,8 @@ class Talk:
         """What has been looked at already, else what comes next."""
         if not self._read:
             return self.receive(most)
-        data, self._read = self._read[:most], self._read[most:]
+        data = self._read[:most]
+        self._read = self._read[most:]
         return data
 
     def receive(self, most: int) -> bytes:
@@ -334,7 +343,10 @@ class Talk:
             raise NotTold(f"{self.where} does not agree on TLS: {said}", remedy, tells=True) from None
         except OSError as error:
             raise NotServed(f"{self.where} hangs up instead of TLS: {error.strerror or error}") from None
-        self._line, self.heard, self._read = line, True, b""            # what came before may be anybody's
+        # what came before may be anybody's
+        self._line = line
+        self.heard = True
+        self._read = b""
         from sundog.monitor.parts.certificate import end_of
         ends_at = end_of(line.getpeercert(True) or b"")
         if ends_at is not None and ends_at - time.time() < ENDS_SOON_S:

@@ -4,7 +4,8 @@ from typing import Union
 from sundog.errors import SundogError
 from sundog.text import masked, printable, shorten
 
-LONGEST_QUOTE, _LONGEST_READ = 120, 4096
+LONGEST_QUOTE = 120
+_LONGEST_READ = 4096
 
 
 class NotServed(SundogError):
@@ -16,7 +17,8 @@ class NotTold(SundogError):
 
     def __init__(self, what: str, remedy: str = "", silent: bool = False, tells: bool = False) -> None:
         super().__init__(what, remedy)
-        self.silent, self.tells = silent, tells
+        self.silent = silent
+        self.tells = tells
 
 
 class Missing(NotTold):

@@ -14,7 +14,9 @@ from sundog.solaris.storage.pooldisks import is_below
 from sundog.words import decoded
 
 OURS = "svc:/system/sundog/"
-SERVICES, POOLS, RESOURCES = OURS + "resource/service:*", OURS + "resource/zpool:*", OURS + "resource/*"
+SERVICES = OURS + "resource/service:*"
+POOLS = OURS + "resource/zpool:*"
+RESOURCES = OURS + "resource/*"
 MOST = 5
 
 

@@ -91,9 +91,11 @@ def _finished(fmri: str) -> List[str]:
 
 def settings(group: Group) -> Dict[str, Settings]:
     """By FMRI, for each instance of the group."""
-    found, allowed = {}, authorisation(group_authorisations(group.name, zones_of(group)))
+    found = {}
+    allowed = authorisation(group_authorisations(group.name, zones_of(group)))
     for resource in group.resources:
-        common, own = instance(properties(group, resource), needed(group, resource)), own_groups(resource)
+        common = instance(properties(group, resource), needed(group, resource))
+        own = own_groups(resource)
         found[resource.instance(group.name)] = Settings(common.property_groups + own.property_groups,
                                                         [*common.lines, *own.lines, allowed])
     if group.rules.before or group.rules.together:
@@ -145,7 +147,8 @@ def authorisation(names: Sequence[str]) -> str:
 
 def time_limits(cluster: Cluster, factors: Mapping[str, float]) -> str:
     """What gives SMF's limits of methods these factors, by group. Those of a service are shared, and get the most."""
-    most, lines = max(factors.values(), default=1.0), []
+    most = max(factors.values(), default=1.0)
+    lines = []
     every = [(group.name, one) for group in cluster.groups.values() for one in group.resources]
     for service, kind in {one.instance(group).rpartition(":")[0]: one.type for group, one in every}.items():
         lines.append(f"select {service}")

@@ -72,7 +72,8 @@ class Layout:
             if _timed_out(error):
                 raise
         states = smf.states(run, *OURS)
-        obsolete, causes = _obsolete(cluster, states), {}
+        obsolete = _obsolete(cluster, states)
+        causes = {}
         for name in dict.fromkeys([*(group.name for group in groups), *obsolete]):
             try:
                 self._write(run, [group for group in groups if group.name == name], states, obsolete.get(name, set()))

@@ -16,7 +16,8 @@ from sundog.solaris.host import Host
 from sundog.solaris.run import CommandFailed, Done
 from sundog.solaris.storage import mnttab
 
-UMOUNT, DF = "/usr/sbin/umount", "/usr/sbin/df"
+UMOUNT = "/usr/sbin/umount"
+DF = "/usr/sbin/df"
 UNMOUNT_S = 120.0
 ANSWER_S = 10.0
 SECOND_LOOK_S = 600.0                   # watch.within shortens it

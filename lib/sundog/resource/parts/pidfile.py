@@ -15,7 +15,8 @@ from sundog.solaris import contract
 from sundog.solaris.run import Run
 
 _LONGEST = 64                           # bytes that are read
-_PAUSE_S, _LONGEST_LISTING_PAUSE_S = 0.05, 2.0
+_PAUSE_S = 0.05
+_LONGEST_LISTING_PAUSE_S = 2.0
 _SKEW_S = 30.0                          # between this host's clock and that of a file server
 _ELAPSED = re.compile(r"(?:(\d+)-)?(?:(\d+):)?(\d+):(\d+)")     # ps -o etime: [[dd-]hh:]mm:ss
 
@@ -41,7 +42,8 @@ def read(path: str) -> Content:
         first, _, rest = os.read(fd, _LONGEST).lstrip().partition(b"\n")
     finally:
         os.close(fd)
-    version, number = (found.st_ino, found.st_mtime_ns), first.strip()
+    version = (found.st_ino, found.st_mtime_ns)
+    number = first.strip()
     if not number.isdigit() or not 0 < int(number) < 2**31:
         return Content(0, f"pid file {path} does not begin with a process id", version)
     return Content(int(number), "", version, bool(rest.strip()))
@@ -89,9 +91,12 @@ def remove_if_stale(path: str) -> Content:
 
 def wait_until_written(run: Run, fmri: str, path: str, stale: Content, deadline: float) -> None:
     """Until the file is written anew and names a process of the instance. Raises CommandStatus, OSError."""
-    version, list_at, pause_s = stale.version, 0.0, _PAUSE_S
+    version = stale.version
+    list_at = 0.0
+    pause_s = _PAUSE_S
     while True:
-        now, found = time.monotonic(), read(path)
+        now = time.monotonic()
+        found = read(path)
         if found.version != version or now >= min(list_at, deadline):
             has_processes = bool(contract.left(run, fmri))
             found = main_process(run, fmri, path)
@@ -101,6 +106,7 @@ def wait_until_written(run: Run, fmri: str, path: str, stale: Content, deadline:
                 when = "when all its processes had ended" if not has_processes else "when its time was over"
                 raise CommandStatus(f"{found.problem or f'pid file {path} was not written anew'}, {when}",
                                     "see the log of this instance (svcs -L); correct pidfile, or raise timeout")
-            version, pause_s = found.version, min(2 * pause_s, _LONGEST_LISTING_PAUSE_S)
+            version = found.version
+            pause_s = min(2 * pause_s, _LONGEST_LISTING_PAUSE_S)
             list_at = time.monotonic() + pause_s
         time.sleep(_PAUSE_S)

@@ -46,7 +46,8 @@ class PoolCheck:
     """The checks of one pool that has a record. `known` is that of the permit or of the preflight check."""
 
     def __init__(self, run: Run, pool: str, known: Mapping[str, str]) -> None:
-        self._run, self._pool = run, pool
+        self._run = run
+        self._pool = pool
         self._guid = known.get(f"pool {pool}", "")
         self._record = devices.from_known(known, f"pool {pool}")
 
@@ -110,7 +111,8 @@ class PoolCheck:
         status = poolstatus.of_pools(self._run, [self._pool], zpool.LOOK_S).get(self._pool)
         working = [row.name for row in status.devices if row.state in zpool.WORKING] if status else []
         found = poollabels.of_disks(self._run, working)
-        labels, unread = self._own(list(found.values())), [name for name in working if name not in found]
+        labels = self._own(list(found.values()))
+        unread = [name for name in working if name not in found]
         if unread and not staleness.is_covered(self._record.current, labels):
             raise LabelUnreadable(f"pool {self._pool} may be on stale devices: the label of {unread[0]} cannot be read",
                                   "check that device and its paths: iostat -En; fmadm faulty")

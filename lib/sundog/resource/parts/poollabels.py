@@ -12,7 +12,8 @@ from sundog.solaris.storage import pooldisks
 
 READER = (sys.executable, "-I", "-S", os.path.join(os.path.dirname(version.__file__), "launch.py"), "-m",
           "sundog.solaris.storage.label_reader")
-ALL_DISKS_S, OWN_DISKS_S = 60.0, 8.0
+ALL_DISKS_S = 60.0
+OWN_DISKS_S = 8.0
 
 
 def of_all_disks(run: Run) -> Tuple[Label, ...]:

@@ -33,7 +33,8 @@ class PoolSurveyor:
     """One pool, from its import to its export. Not for several threads at once."""
 
     def __init__(self, run: Run, current: Tags, clock: Callable[[], float] = time.monotonic) -> None:
-        self._run, self._clock = run, clock
+        self._run = run
+        self._clock = clock
         self.current = current
         self._labels: Dict[str, Label] = {}
         self._layout: object = None
@@ -74,7 +75,8 @@ class PoolSurveyor:
         """Read labels anew when GUIDs may have changed: after a detach, or a replacement under the same name."""
         layout = ([row.name for row in status.devices], "" if "in progress" in status.scan else status.scan)
         if layout != self._layout:
-            self._labels, self._layout = {}, layout
+            self._labels = {}
+            self._layout = layout
         self._labels = {row.name: self._labels[row.name] for row in working if row.name in self._labels}
         unread = [row.name for row in working if row.name not in self._labels and not self._is_failing(row)]
         self._labels.update(poollabels.of_disks(self._run, unread))

@@ -51,16 +51,20 @@ def _of(host: Host, plan: Planned, files: Mapping[str, str]) -> Iterator[Finding
 
 def _ask(plan: Planned, name: str, *arguments: object) -> List[Finding]:
     """A check that cannot be made is no evidence of a conflict."""
-    one, is_conflict = plan.resource, name == "conflicts"
+    one = plan.resource
+    is_conflict = name == "conflicts"
     try:
         hook = resource.hook(one.type, name)
         problems = list(map(str, hook(*arguments) or ())) if hook is not None else []
     except ConfigProblem as error:
         problems = [str(error)]
     except SundogError as error:
-        problems, is_conflict = [str(error)], False
+        problems = [str(error)]
+        is_conflict = False
     except OSError as error:
-        problems, is_conflict = [f"{error.filename or 'it cannot be checked'}: {error.strerror}"], False
+        problems = [f"{error.filename or 'it cannot be checked'}: {error.strerror}"]
+        is_conflict = False
     except Exception as error:  # noqa: BLE001 (a defect in one type must not end the coordinator)
-        problems, is_conflict = [str(defect(one.type, error))], False
+        problems = [str(defect(one.type, error))]
+        is_conflict = False
     return [Finding(plan.group.name, f"{one.name}: {text}", is_conflict) for text in problems]

@@ -13,7 +13,8 @@ from sundog.resource.parts import zoneneeds
 from sundog.solaris.host import Host
 
 SYSTEM = ("/usr/bin/", "/usr/sbin/", "/usr/lib/", "/bin/", "/sbin/", "/lib/")
-OWN, MOVES = "host", "pool"
+OWN = "host"
+MOVES = "pool"
 #: The shell replaces a word that has one of these.
 _EXPANDED = frozenset("$`*?[")
 

@@ -79,7 +79,8 @@ def problems(pool: str, listed: Sequence[zpool.Importable], known: Mapping[str, 
     named = [one for one in listed if one.name == pool]
     if not named or not is_pending(pool, known):
         return []
-    found, guid = named[0], pending().get(pool, "")
+    found = named[0]
+    guid = pending().get(pool, "")
     if len(named) > 1:
         return [Problem(f"after a restore, this host sees {len(named)} pools named {pool}",
                         "rename those that are not current: zpool import ID NEWNAME && zpool export NEWNAME")]

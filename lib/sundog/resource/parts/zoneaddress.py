@@ -82,7 +82,9 @@ def probe(host: Host, zone: str, address: str) -> State:
 
 def await_up(host: Host, zone: str, address: str) -> None:
     """Wait until a zone with its own stack has the address. Raises ZoneNotUp."""
-    until, state, error = time.monotonic() + BOOT_S * host.stretch, "", ""
+    until = time.monotonic() + BOOT_S * host.stretch
+    state = ""
+    error = ""
     while time.monotonic() < until:
         try:
             state = next((one.state for one in addresses(host, zone) if same(one.address, address)), "")

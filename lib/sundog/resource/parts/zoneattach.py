@@ -12,7 +12,8 @@ from sundog.solaris.zone import zoneroot, zones
 from sundog.solaris.zone.brands import Brand, brand
 from sundog.solaris.zone.zones import ZoneFailed
 
-ATTACH_S, MARK_S = 900.0, 60.0
+ATTACH_S = 900.0
+MARK_S = 60.0
 CONFIGURED = ("-F", "configured")       # Solaris 11.4 knows "unavailable" instead (zoneadm(8) of both)
 #: No further way is tried after that: the start method has 40 min.
 TRY_S = 1200.0
@@ -61,9 +62,11 @@ def attach(host: Host, name: str, permit: Permit) -> None:
 
 def without_files(name: str, zonepath: str, said: Optional[str]) -> ZoneNotInstalled:
     """An install comes last: without its pool it would make a second zone, on the host's own disks."""
-    missing, path = "", zonepath
+    missing = ""
+    path = zonepath
     while path and not os.path.exists(path):
-        missing, path = path, os.path.dirname(path)
+        missing = path
+        path = os.path.dirname(path)
     return ZoneNotInstalled(f"zone {name} has no files at {zonepath}: "
                             + (f"{missing} is not there" if missing else "it is empty"),
                             "its pool or file system must start first: name that resource in the zone's needs. Only "

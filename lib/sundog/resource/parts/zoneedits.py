@@ -13,8 +13,10 @@ from sundog.solaris.zone import zones
 
 #: Beside the copy of the cluster's file: the export that it led to; the XML file's time at the last comparison, and
 #: what that found. No zone's name has a "+".
-EXPORT, COMPARED = "+export", "+compared"
-SAME, EDITED = "same", "edited"
+EXPORT = "+export"
+COMPARED = "+compared"
+SAME = "same"
+EDITED = "edited"
 _TROUBLE = (SundogError, OSError, UnicodeError)
 
 

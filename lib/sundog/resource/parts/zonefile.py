@@ -189,13 +189,15 @@ def parts(text: str) -> Iterator[Tuple[str, Dict[str, str]]]:
     kind = ""
     for word, rest in subcommands(text):
         if word in ("add", "select") and not kind:      # within one, `add options` begins no other
-            kind, inner = rest.partition(" ")[0], {}
+            kind = rest.partition(" ")[0]
+            inner = {}
         elif word == "set":
             name, _, value = rest.partition("=")
             inner[name.strip()] = _plain(value.strip())
         elif word == "end" and kind:
             yield kind, inner
-            kind, inner = "", {}
+            kind = ""
+            inner = {}
         elif word == "cancel":
             kind = ""
 
@@ -260,7 +262,8 @@ def sets_autoboot(text: str) -> bool:
 def objection(zone: str, text: str, found: Zone) -> Optional[Problem]:
     """Is the zone that this host has of that name another one than the cluster's file makes?"""
     wanted = settings(text)
-    path, brand = wanted.get("zonepath", ""), wanted.get("brand", "")
+    path = wanted.get("zonepath", "")
+    brand = wanted.get("brand", "")
     remedy = (f"if nothing on this host needs it: zonecfg -z {zone} delete -F, and the cluster configures it when it "
               "starts here; else give one of them another name")
     if path and "%" not in path and os.path.normpath(path) != os.path.normpath(found.path):

@@ -65,7 +65,8 @@ def problems(host: Host, name: str, known: Mapping[str, str], text: str) -> Iter
         if release.is_later(wanted, here):
             yield Problem(f"zone {name} has the packages of {wanted}, and this host is older: {here}",
                           f"update this host, as a zone does not go back; to have it tried all the same: {accept()}")
-    named, datasets = zonefile.places(text), zonefile.datasets(text)
+    named = zonefile.places(text)
+    datasets = zonefile.datasets(text)
     zonepath = zonefile.zonepath(name, text)
     for place in rest.split():
         if place == zonepath and not has_files(place):

@@ -16,8 +16,12 @@ from sundog.folders import make_folder
 from sundog.solaris.net import ipadm
 from sundog.solaris.run import Run
 
-ARP, IPV6, ICMPV6 = 0x0806, 0x86DD, 58
-REQUEST, SOLICITATION, ADVERTISEMENT = 1, 135, 136
+ARP = 0x0806
+IPV6 = 0x86DD
+ICMPV6 = 58
+REQUEST = 1
+SOLICITATION = 135
+ADVERTISEMENT = 136
 BROADCAST = b"\xff" * 6
 ALL_NODES = b"\x33\x33\0\0\0\1"
 PATIENCE_S = 0.1
@@ -34,11 +38,17 @@ Heard = Tuple[bytes, bytes]
 
 class Dlpi:
     """dlpi_open(3DLPI) and its like. They answer with 10000 when all is well."""
-    FINE, CURRENT, MOST = 10000, 2, 64                  # DLPI_SUCCESS, DL_CURR_PHYS_ADDR, DLPI_PHYSADDR_MAX
-    TIMED_OUT, SYSTEM_ERROR = 10006, 4                  # DLPI_ETIMEDOUT, DL_SYSERR
+    # DLPI_SUCCESS, DL_CURR_PHYS_ADDR, DLPI_PHYSADDR_MAX
+    FINE = 10000
+    CURRENT = 2
+    MOST = 64
+    # DLPI_ETIMEDOUT, DL_SYSERR
+    TIMED_OUT = 10006
+    SYSTEM_ERROR = 4
 
     def __init__(self, interface: str, kind: int, library: Any) -> None:
-        self.library, self.handle = library, ctypes.c_void_p()
+        self.library = library
+        self.handle = ctypes.c_void_p()
         self.must(library.dlpi_open(interface.encode(), ctypes.byref(self.handle), 0))
         try:
             self.must(library.dlpi_bind(self.handle, ctypes.c_uint(kind), None))
@@ -62,8 +72,10 @@ class Dlpi:
                                          ctypes.c_size_t(len(message)), None))
 
     def receive(self, within_s: float) -> Optional[Heard]:
-        sender, length = ctypes.create_string_buffer(self.MOST), ctypes.c_size_t(self.MOST)
-        message, size = ctypes.create_string_buffer(1514), ctypes.c_size_t(1514)
+        sender = ctypes.create_string_buffer(self.MOST)
+        length = ctypes.c_size_t(self.MOST)
+        message = ctypes.create_string_buffer(1514)
+        size = ctypes.c_size_t(1514)
         result = self.library.dlpi_recv(self.handle, sender, ctypes.byref(length), message, ctypes.byref(size),
                                         max(1, int(within_s * 1000)), None)
         if result == self.TIMED_OUT or result == self.SYSTEM_ERROR and ctypes.get_errno() == errno.EINTR:
@@ -156,7 +168,8 @@ def watched(interface: str, address: str, ask: Callable[[str, str], str], each_s
         with open(path, encoding="ascii") as file:
             last = file.read()
     except OSError:
-        age_s, last = each_s, ""
+        age_s = each_s
+        last = ""
     if 0 <= age_s < (AFTER_ANSWER_S if last else each_s):
         return last
     try:

@@ -16,11 +16,17 @@ from binascii import crc32
 from typing import Any, Dict, Iterator, List, Optional, Sequence, Tuple
 
 LABEL_SIZE = 256 * 1024
-CONFIG_AT, UBERBLOCKS_AT, UBERBLOCK_STEP = 16 * 1024, 128 * 1024, 1024
+CONFIG_AT = 16 * 1024
+UBERBLOCKS_AT = 128 * 1024
+UBERBLOCK_STEP = 1024
 UBERBLOCK_MAGIC = 0x00BAB10C
 XDR = 1
-UINT64, STRING, NVLIST, NVLIST_ARRAY = 8, 9, 19, 20
-ACTIVE, EXPORTED = 0, 1
+UINT64 = 8
+STRING = 9
+NVLIST = 19
+NVLIST_ARRAY = 20
+ACTIVE = 0
+EXPORTED = 1
 THREADS = 32
 _ROOT_POINTER = slice(40, 168)          # of an uberblock
 _SLICE = re.compile(r"[sp]\d+$")
@@ -44,7 +50,8 @@ def unpack_pairs(data: bytes, at: int) -> Tuple[Pairs, int]:
             return pairs, at + 8
         name, type_at = unpack_string(data, at + 8)
         kind, count = struct.unpack_from(">II", data, type_at)
-        value_at, at = type_at + 8, at + size
+        value_at = type_at + 8
+        at = at + size
         if kind == UINT64:
             pairs[name], = struct.unpack_from(">Q", data, value_at)
         elif kind == STRING:
@@ -52,7 +59,8 @@ def unpack_pairs(data: bytes, at: int) -> Tuple[Pairs, int]:
         elif kind == NVLIST:
             pairs[name], at = unpack_pairs(data, value_at)
         elif kind == NVLIST_ARRAY:
-            pairs[name], at = [], value_at
+            pairs[name] = []
+            at = value_at
             for _ in range(count):
                 item, at = unpack_pairs(data, at)
                 pairs[name].append(item)
@@ -115,7 +123,8 @@ def by_disk(paths: Sequence[str]) -> List[List[str]]:
 
 def main(paths: Sequence[str]) -> None:
     disks = by_disk(paths)
-    waiting, lock = iter(disks), threading.Lock()
+    waiting = iter(disks)
+    lock = threading.Lock()
 
     def work() -> None:
         while True:

@@ -13,7 +13,8 @@ from sundog.solaris.run import Run
 from sundog.solaris.storage.zpool import ZPOOL, Importable, listing, serving
 
 FOLDER = "/var/sundog/pools"
-DISKS, RAW = "/dev/dsk", "/dev/rdsk"
+DISKS = "/dev/dsk"
+RAW = "/dev/rdsk"
 LOOK_S = 60.0
 MOUNTS_EACH_S = 600.0
 #: A folder that nobody has found right for so long is not searched. Another host may have replaced disks since, and of
@@ -38,7 +39,8 @@ def note(pool: Importable) -> None:
 
 def link(guid: str, disks: Iterable[str]) -> str:
     """Make the pool's folder hold just these devices, and return it. Raises OSError."""
-    path, wanted = f"{FOLDER}/{guid}", set(disks)
+    path = f"{FOLDER}/{guid}"
+    wanted = set(disks)
     known = set(_names(path))
     if known != wanted:
         os.makedirs(path, 0o700, exist_ok=True)
@@ -91,7 +93,8 @@ def note_imported(run: Run, pool: str, guid: str) -> None:
     `zpool status` looks up the name of a disk anew when there is none of its device id at its old one (libzfs_pool.c,
     zpool_vdev_name). The kernel keeps the disks open meanwhile.
     """
-    mark, path = f"{FOLDER}/{guid}.imported", f"{FOLDER}/{guid}"
+    mark = f"{FOLDER}/{guid}.imported"
+    path = f"{FOLDER}/{guid}"
     renames = os.path.exists(mark)
     if renames:
         _rename(path, f"{path}.aside")

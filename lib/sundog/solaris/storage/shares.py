@@ -5,7 +5,8 @@ from sundog.errors import SundogError
 from sundog.solaris.run import CommandFailed, Run
 
 TABLE = "/etc/dfs/sharetab"
-SHARE, UNSHARE = "/usr/sbin/share", "/usr/sbin/unshare"
+SHARE = "/usr/sbin/share"
+UNSHARE = "/usr/sbin/unshare"
 SHARE_S = 60.0
 #: libshare.c, sa_errorstr.
 _NESTED = ("path is a subpath of share", "path is parent of a share")

@@ -36,7 +36,9 @@ def served(run: Run, online: bool = False) -> Dict[str, str]:
 
 
 def _volumes(done: Done, online: bool = False) -> Dict[str, str]:
-    found, unit, state = {}, "", ""
+    found = {}
+    unit = ""
+    state = ""
     for line in done.out.splitlines() if done.ok else ():
         key, _, value = (part.strip() for part in line.partition(":"))
         if key == "LU Name":
@@ -54,7 +56,8 @@ def targets(run: Run) -> Dict[str, str]:
     done = run([STMFADM, "list-target", "-v"], timeout_s=LOOK_S)
     if not done.ok:
         raise CommandFailed(done, "svcadm enable svc:/system/stmf:default")
-    found, target = {}, ""
+    found = {}
+    target = ""
     for line in done.out.splitlines():
         key, _, value = (part.strip() for part in line.partition(":"))
         if key == "Target":
@@ -69,7 +72,8 @@ def groups(run: Run, kind: str) -> Dict[str, str]:
     done = run([STMFADM, f"list-{kind}", "-v"], timeout_s=LOOK_S)
     if not done.ok:
         raise CommandFailed(done)
-    found, group = {}, ""
+    found = {}
+    group = ""
     for line in done.out.splitlines():
         key, _, value = (part.strip() for part in line.partition(":"))
         if key in ("Host Group", "Target Group"):

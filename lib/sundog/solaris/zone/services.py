@@ -10,7 +10,9 @@ from sundog.solaris.smf import RESTARTER, SVCPROP, SVCS
 
 ZLOGIN = "/usr/sbin/zlogin"
 TIMEOUT_S = 10.0
-FATAL_ERROR, USAGE_ERROR = 1, 2         # exit statuses of svcs, svcprop and zlogin
+# exit statuses of svcs, svcprop and zlogin
+FATAL_ERROR = 1
+USAGE_ERROR = 2
 
 
 def query(run: Run, zone: str, command: str, args: Sequence[str]) -> Done:

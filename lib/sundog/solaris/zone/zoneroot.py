@@ -11,7 +11,8 @@ from sundog.solaris.run import CommandFailed, Run
 from sundog.solaris.storage.zfs import LOOK_S, MOUNT_S, ZFS
 
 MOUNT = "/usr/sbin/mount"
-ACTIVE, OWNER = "org.opensolaris.libbe:active", "org.opensolaris.libbe:parentbe"
+ACTIVE = "org.opensolaris.libbe:active"
+OWNER = "org.opensolaris.libbe:parentbe"
 #: Of ROOT, and so of all below it: the boot environment that a zone of the cluster was last attached by.
 LAST = "sundog:parentbe"
 
@@ -34,7 +35,8 @@ def roots(run: Run, zonepath: str) -> List[Root]:
     places = [line.split("\t") for line in found.out.splitlines()]     # of one file system there is one line
     if not places or places[0][1] != zonepath:
         return []
-    above, at_root = places[0][0], places[-1][0]
+    above = places[0][0]
+    at_root = places[-1][0]
     done = run([ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", f"name,{ACTIVE},{OWNER},{LAST}", f"{above}/ROOT"],
                timeout_s=LOOK_S)
     if not done.ok:

@@ -10,7 +10,9 @@ from sunlab.smf.configd.repository import Instance, Repository
 #: On a Solaris node, one of the three words below. Without the file: INCOMPLETE.
 FILE = "/etc/sunlab-svccfg-add"
 #: `add` makes an empty instance that needs general/complete; it makes `general` with both properties; as on illumos.
-INCOMPLETE, COMPLETE, PLAIN = "incomplete", "complete", "plain"
+INCOMPLETE = "incomplete"
+COMPLETE = "complete"
+PLAIN = "plain"
 
 
 def behaviour(platform: Platform) -> str:

@@ -12,7 +12,8 @@ _TRUTH = "true|false"
 _TYPES = ("count|integer|opaque|host|hostname|net_address|net_address_v4|net_address_v6|time|astring|ustring|boolean|"
           "fmri|uri")
 _LISTS = [f"{kind}_list" for kind in _TYPES.split("|")]
-_GROUPING, _RESTART = "require_all|require_any|exclude_all|optional_all", "error|restart|refresh|none"
+_GROUPING = "require_all|require_any|exclude_all|optional_all"
+_RESTART = "error|restart|refresh|none"
 _PROPERTIES = "stability? (propval|property)*"
 _ENTITY = "restarter? dependency* dependent* method_context? exec_method* notification_parameters* property_group*"
 

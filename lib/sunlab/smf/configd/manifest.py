@@ -261,7 +261,8 @@ def _template(entity: EntityDef, element: Element) -> None:
         elif child.tag == "documentation":
             for item in child:
                 if item.tag == "manpage":
-                    title, section = _attribute(item, "title"), _attribute(item, "section")
+                    title = _attribute(item, "title")
+                    section = _attribute(item, "section")
                     page = entity.group(f"tm_man_{title}{section}".replace(".", "_"), "template")
                     page.put("title", "ustring", title)
                     page.put("section", "astring", section)

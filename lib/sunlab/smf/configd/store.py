@@ -52,7 +52,8 @@ class Store:
         if not repository.changed:
             return
         lines = [json.dumps({"format": FORMAT, "manifests": repository.manifests})]
-        self._encoded_before, self._encoded = self._encoded, {}
+        self._encoded_before = self._encoded
+        self._encoded = {}
         lines += map(self._line, repository.services.values())
         fresh = self.path + ".new"
         with open(fresh, "w", encoding="utf-8") as file:

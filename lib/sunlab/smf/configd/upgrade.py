@@ -129,7 +129,8 @@ def _force(repository: Repository, entity: Entity, definition: EntityDef) -> Non
 
 
 def _force_group(repository: Repository, entity: Entity, name: str, wanted: GroupDef) -> None:
-    old, new = entity.groups.get(name), _group(wanted)
+    old = entity.groups.get(name)
+    new = _group(wanted)
     if wanted.delete:
         if old is not None:
             repository.delete_group(entity, name)
@@ -159,14 +160,16 @@ def _upgrade(repository: Repository, entity: Entity, definition: EntityDef, old:
 def _old_group(repository: Repository, entity: Entity, name: str, last: Group, wanted: Optional[GroupDef],
                running: Groups, done: Imported) -> None:
     """A group of the last import (process_old_pg)."""
-    live, conflict = entity.groups.get(name), f"Conflict upgrading {entity.fmri} (property group"
+    live = entity.groups.get(name)
+    conflict = f"Conflict upgrading {entity.fmri} (property group"
     if wanted is None or wanted.delete:
         if live is not None and (wanted is not None or live == last):
             repository.delete_group(entity, name)
         elif live is not None:
             done.warnings += _differences(entity.fmri, name, last, live, False)
         return
-    new, current = _group(wanted), running.get(name)
+    new = _group(wanted)
+    current = running.get(name)
     if new == last:
         return
     if current is None:
@@ -188,9 +191,11 @@ def _old_group(repository: Repository, entity: Entity, name: str, last: Group, w
 def entries(fmri: Fmri, name: str, last: Group, wanted: GroupDef, current: Group,
             live: Group) -> Tuple[Dict[str, Prop], List[str]]:
     """The group's properties after the upgrade, and the conflicts (add_upgrade_entries)."""
-    props, warnings = dict(live.props), []
+    props = dict(live.props)
+    warnings = []
     for prop, old in last.props.items():
-        new, now = wanted.props.get(prop), current.props.get(prop)
+        new = wanted.props.get(prop)
+        now = current.props.get(prop)
         never = (name, prop) in NEVER_UPGRADED
         if new is not None and new.prop == old:
             continue
@@ -294,7 +299,8 @@ def _drop_dependent(repository: Repository, entity: Entity, name: str, last: Gro
 def _dependent(repository: Repository, entity: Entity, wanted: DependentDef, last: Optional[Group],
                done: Imported) -> None:
     """Put the dependency group into the target service, and remember it here in `dependents`."""
-    name, group = _target(wanted.target), _dependency(wanted, entity.fmri)
+    name = _target(wanted.target)
+    group = _dependency(wanted, entity.fmri)
     target: Optional[Entity] = repository.find(name)
     if target is None:
         target = (repository.service(name.service) if name.instance is None

@@ -40,14 +40,18 @@ _TOKEN = re.compile(r'(?P<blank>[ \t]+)|(?P<comment>#[^\n]*)|(?P<word>[^ \t\n">=
 
 def commands(text: str) -> Iterator[Command]:
     """One after the other, so that what stands before a mistake is carried out. Raises SyntaxWrong, Refused."""
-    at, line, depth = 0, 1, 0
+    at = 0
+    line = 1
+    depth = 0
     words: List[Word] = []
     text = text if text.endswith("\n") else text + "\n"
     while at < len(text):
         found = _TOKEN.match(text, at)
         if found is None:
             raise Refused(f"unrecognized character {text[at]}")
-        at, kind, what = found.end(), found.lastgroup or "", found.group()
+        at = found.end()
+        kind = found.lastgroup or ""
+        what = found.group()
         # The end of a word or a comment is found only by reading one more byte.
         if len(what.encode(errors="replace")) + (kind != "string") > LONGEST_TOKEN:
             raise TooLong()
@@ -56,7 +60,8 @@ def commands(text: str) -> Iterator[Command]:
             if depth <= 0:
                 if words:
                     yield Command(line - 1, tuple(words))
-                words, depth = [], 0
+                words = []
+                depth = 0
         elif kind == "string":
             words.append(Word("string", re.sub(r"\\(.)", r"\1", what, flags=re.DOTALL)))
         elif kind == "sign":

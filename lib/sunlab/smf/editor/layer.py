@@ -70,7 +70,8 @@ def delcust(session: Session, words: Tuple[Word, ...]) -> None:
     given = [w for w in batch.plain(words) if w != "-M"]
     if len(given) > 1:
         raise SyntaxWrong()
-    entity, pattern = session.to_change(), given[0] if given else "*"
+    entity = session.to_change()
+    pattern = given[0] if given else "*"
     session.need(session.caller.may_modify())
     below = from_manifest(entity)
     for one in list(layered(entity)):

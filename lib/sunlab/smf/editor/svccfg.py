@@ -36,14 +36,16 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
     session = Session(startd, request, reply, "v" in options)
     session.checks = checks
     if "f" in options or not operands:
-        text, session.source = request.input, options.get("f", "-")
+        text = request.input
+        session.source = options.get("f", "-")
         session.source = "<stdin>" if session.source == "-" else session.source
     else:
         # The operands are one command, joined by blanks (svccfg_main.c): 'setprop a/b = c' may be one of them.
         text = " ".join(operands)[:LONGEST]
     try:
         if "s" in options:
-            where, session.source = session.source, ""
+            where = session.source
+            session.source = ""
             entities.select_by(session, options["s"])
             session.source = where
         for command in batch.commands(text):

@@ -109,7 +109,8 @@ class Delegates:
         self.tell(unit, event.what, event.aux)
 
     def reported(self, unit: Unit, event: Reported) -> None:
-        was_running, unit.told = unit.running, ""
+        was_running = unit.running
+        unit.told = ""
         self.machine.become(unit, event.state, event.next, event.aux,
                             "error" if event.state == "maintenance" else "restart")
         if unit.running and not was_running:

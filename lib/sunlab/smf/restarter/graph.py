@@ -115,7 +115,8 @@ class Graph:
 
     def closes_cycle(self, fmri: str) -> bool:
         """Can this instance be reached from what it depends on? exclude_all edges are not followed."""
-        ahead, seen = self.requires(fmri), set()
+        ahead = self.requires(fmri)
+        seen = set()
         while ahead:
             name = ahead.pop()
             if name == fmri:

@@ -51,7 +51,8 @@ class Machine:
         self.held: List[Run] = []
 
     def step(self, now: float, event: Event) -> List[Order]:
-        self.now, self.orders = now, []
+        self.now = now
+        self.orders = []
         if isinstance(event, Loaded):
             self.on_loaded(event)
         elif not self.delegates.heard(event) and event.fmri in self.units:
@@ -83,7 +84,8 @@ class Machine:
         """
         if self.blocker is not None and not (self.blocker.stopping and self.blocker.fmri in self.units):
             self.orders[:0] = [run for run in self.held if run.fmri in self.units and self.units[run.fmri].moving]
-            self.blocker, self.held = None, []
+            self.blocker = None
+            self.held = []
         if self.blocker is not None:
             runs = [one for one in self.orders if isinstance(one, Run) and one.fmri != self.blocker.fmri]
             self.held += runs
@@ -142,7 +144,8 @@ class Machine:
         if unit is None:
             unit = self.units[told.fmri] = Unit(told.fmri, told.spec, told.enabled)
         self.graph.drop(unit.fmri)
-        unit.spec, unit.enabled = told.spec, told.enabled
+        unit.spec = told.spec
+        unit.enabled = told.enabled
         self.graph.put(unit)
         unit.cycle = self.graph.closes_cycle(unit.fmri)
 
@@ -373,7 +376,10 @@ class Machine:
         """Run the stop method; the instance is at `goal` when that is done."""
         if self.delegates.stop(unit, goal, aux):
             return
-        unit.goal, unit.goal_aux, unit.cause, unit.failures = goal, aux, cause, 0
+        unit.goal = goal
+        unit.goal_aux = aux
+        unit.cause = cause
+        unit.failures = 0
         self.become(unit, unit.state, goal, aux)
         self.orders.append(Run(unit.fmri, "stop"))
 
@@ -392,6 +398,8 @@ class Machine:
     def become(self, unit: Unit, state: str, following: str, aux: str, cause: Optional[str] = None) -> None:
         """Change a state, and tell those whom it concerns. `cause` is what a stop is to dependents."""
         was_running = unit.running
-        unit.state, unit.next, unit.aux = state, following, aux
+        unit.state = state
+        unit.next = following
+        unit.aux = aux
         self.orders.append(State(unit.fmri, state, following, aux))
         self.propagation.entered(unit, was_running, cause or "restart")

@@ -122,7 +122,8 @@ class Methods:
         self.succeeded(running)
 
     def launch(self, running: Running, instance: Instance, command: str) -> None:
-        fmri, method = running.fmri, running.method
+        fmri = running.fmri
+        method = running.method
         try:
             text = expand(command, method=method, service=instance.service.name, instance=instance.name,
                           look=lambda other, group, name: self.look(instance, other, group, name))

@@ -29,7 +29,9 @@ class Propagation:
     """The graph engine's half of the machine."""
 
     def __init__(self, machine: Restarter) -> None:
-        self.machine, self.graph, self.units = machine, machine.graph, machine.units
+        self.machine = machine
+        self.graph = machine.graph
+        self.units = machine.units
 
     def disable(self, unit: Unit) -> None:
         """Running dependents with restart_on restart or refresh go first, leaves foremost (graph_enable_by_vertex)."""
@@ -50,7 +52,8 @@ class Propagation:
                 self._restart_dependents(unit)
                 self.machine.start_downstream(unit)
             return
-        was_marked, was_to_disable = unit.to_offline, unit.to_disable
+        was_marked = unit.to_offline
+        was_to_disable = unit.to_disable
         unit.to_offline = False
         if unit.state in ("disabled", "maintenance"):
             unit.to_disable = False

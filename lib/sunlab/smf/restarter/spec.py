@@ -55,7 +55,8 @@ def read(view: Groups) -> Spec:
 
 def _dependency(view: Groups, name: str) -> Optional[Dependency]:
     """One dependency group; None when its grouping, its restart_on or an FMRI is not valid."""
-    grouping, restart_on = first(view, name, "grouping"), first(view, name, "restart_on")
+    grouping = first(view, name, "grouping")
+    restart_on = first(view, name, "restart_on")
     kind = first(view, name, "type")
     entities = []
     for text in values(view, name, "entities"):

@@ -40,7 +40,8 @@ def expand(text: str, *, method: str, service: str, instance: str, look: Look) -
 def _property(token: str, look: Look) -> str:
     separator = " "
     if token[-1:] in (",", ":"):
-        separator, token = token[-1], token[:-1]
+        separator = token[-1]
+        token = token[:-1]
     fmri: Optional[str] = None
     if token.startswith("svc:"):
         fmri, _, token = token.partition("/:properties/")

@@ -128,7 +128,8 @@ class Analysis:
     def _dependencies(self, node: Node) -> None:
         view = node.instance.running()
         for group in [name for name in view if view[name].type == "dependency"]:
-            grouping, entities = first(view, group, "grouping"), values(view, group, "entities")
+            grouping = first(view, group, "grouping")
+            entities = values(view, group, "entities")
             if first(view, group, "type") == "path":
                 there = [e for e in entities if os.path.exists(e[len("file:"):].replace("//localhost", "", 1))]
                 if grouping == "require_any":

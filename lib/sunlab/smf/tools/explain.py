@@ -74,7 +74,8 @@ def _see(instance: Instance, verbose: bool) -> Iterator[str]:
     view = instance.running()
     for name, group in view.items():
         if name.startswith("tm_man_"):
-            title, section = first(view, name, "title"), first(view, name, "section")
+            title = first(view, name, "title")
+            section = first(view, name, "section")
             path = first(view, name, "manpath", ":default").replace(":default", "/usr/share/man")
             yield f"   See: man -M {path} -s {section} {title}" if verbose else f"   See: {title}({section})"
         elif name.startswith("tm_doc_") and group.type == "template":
@@ -152,7 +153,8 @@ def _maintenance(node: Node) -> Cause:
 
 def _ended(status: int) -> str:
     """A wait status in words."""
-    code, number = status >> 8, status & 0x7f
+    code = status >> 8
+    number = status & 0x7f
     if not number:
         return f"exited with {BY_EXIT[code]}" if code in BY_EXIT else f"exited with status {code}"
     known = number in SIGNALS or number < signal.SIGRTMIN

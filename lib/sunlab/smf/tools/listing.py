@@ -84,7 +84,8 @@ def entity_state(startd: "Startd", entity: str) -> str:
 
 def full(startd: "Startd", instance: Instance, options: Collection[str]) -> Iterator[str]:
     """The lines of svcs -l with these options."""
-    groups, view = instance.groups, instance.running()
+    groups = instance.groups
+    view = instance.running()
     general = first(groups, "general", "enabled", "false")
     override = first(groups, "general_ovr", "enabled")
     enabled = override or general

@@ -143,7 +143,10 @@ class Told:
 
     def __init__(self, options: Dict[str, str], wanted: List[Tuple[str, ...]], count: int, caller: Caller,
                  reply: "Reply") -> None:
-        self.options, self.wanted, self.caller, self.reply = options, wanted, caller, reply
+        self.options = options
+        self.wanted = wanted
+        self.caller = caller
+        self.reply = reply
         self.full = "f" in options or count > 1
         self.typed = "t" in options or self.full or len({len(parts) for parts in wanted}) > 1
         self.good = True

@@ -164,7 +164,9 @@ def _full(startd: "Startd", operands: List[str], options: Dict[str, str], reply:
 
 def _table(startd: "Startd", operands: List[str], options: Dict[str, str], found: List[Tuple[str, str]],
            reply: "Reply") -> int:
-    order, restarters, columns = _orders(found), _restarters(startd, found), _columns(options)
+    order = _orders(found)
+    restarters = _restarters(startd, found)
+    columns = _columns(options)
     if not order and ("o" not in options or startd.platform.sorts_chosen_columns):
         order = [(c, False) for c in ("state", "stime", "fmri")]
     good = True
@@ -283,7 +285,8 @@ def processes(startd: "Startd", instance: Instance) -> List[Tuple[int, float, st
                     text = file.read()
             except (FileNotFoundError, ProcessLookupError):
                 continue
-            name, rest = text[text.index("(") + 1:text.rindex(")")], text[text.rindex(")") + 2:].split()
+            name = text[text.index("(") + 1:text.rindex(")")]
+            rest = text[text.rindex(")") + 2:].split()
             began = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) + int(rest[19]) / os.sysconf("SC_CLK_TCK")
             found.append((pid, began, "<defunct>" if rest[0] == "Z" else name))
     return found

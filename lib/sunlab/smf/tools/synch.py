@@ -93,12 +93,14 @@ class Potential:
 
     def _group(self, instance: Instance, name: str, seen: FrozenSet[str]) -> bool:
         view = instance.running()
-        grouping, entities = first(view, name, "grouping"), values(view, name, "entities")
+        grouping = first(view, name, "grouping")
+        entities = values(view, name, "entities")
         verdicts = [self._entity(entity, grouping, seen) for entity in entities]
         return any(verdicts) or not verdicts if grouping == "require_any" else all(verdicts)
 
     def _entity(self, entity: str, grouping: str, seen: FrozenSet[str]) -> bool:
-        exclude, optional = grouping == "exclude_all", grouping == "optional_all"
+        exclude = grouping == "exclude_all"
+        optional = grouping == "optional_all"
         if entity.startswith("file:"):
             path = entity[len(FILE):] if entity.startswith(FILE) else entity[len("file:"):].replace("//", "/", 1)
             return os.path.exists(path) != exclude

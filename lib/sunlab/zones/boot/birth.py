@@ -8,7 +8,11 @@ from _struct import pack
 
 from sunlab.zones.login import Login
 
-NEWNS, NEWUTS, NEWIPC, NEWPID, NEWNET = 0x00020000, 0x04000000, 0x08000000, 0x20000000, 0x40000000
+NEWNS = 0x00020000
+NEWUTS = 0x04000000
+NEWIPC = 0x08000000
+NEWPID = 0x20000000
+NEWNET = 0x40000000
 INTO_CGROUP = 0x200000000
 CLONE3 = 435                    # the same on every architecture
 PATH = "/usr/sbin:/usr/bin"

@@ -19,14 +19,16 @@ class BootArguments:
 
 def read(text: str) -> BootArguments:
     """As getopt reads `fi:m:s`; later options win."""
-    found, words = BootArguments(), text.split()
+    found = BootArguments()
+    words = text.split()
     while words and words[0].startswith("-") and words[0] != "-":
         word = words.pop(0)
         if word == "--":
             break
         letters = word[1:]
         while letters:
-            letter, letters = letters[0], letters[1:]
+            letter = letters[0]
+            letters = letters[1:]
             if letter in "im":
                 value = letters or (words.pop(0) if words else "")
                 letters = ""

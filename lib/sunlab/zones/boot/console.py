@@ -21,7 +21,8 @@ class Console:
         self.socket = _socket.socket(_socket.AF_UNIX, _socket.SOCK_STREAM)
         self.socket.bind(path(zone))
         self.socket.listen(4)
-        self.client, self.who = -1, ""
+        self.client = -1
+        self.who = ""
 
     def descriptors(self) -> list[int]:
         return [self.master, self.socket.fileno(), self.client]
@@ -45,7 +46,8 @@ class Console:
             os.write(caller, f"{self.who}\n".encode())
             os.close(caller)
             return
-        self.client, self.who = caller, who[1]
+        self.client = caller
+        self.who = who[1]
         os.write(caller, b"OK\n")
 
     def heard(self) -> None:

@@ -21,7 +21,9 @@ class Lent:
     __slots__ = ("inside", "outside", "addresses")
 
     def __init__(self, inside: str, outside: str, addresses: list[str]) -> None:
-        self.inside, self.outside, self.addresses = inside, outside, addresses
+        self.inside = inside
+        self.outside = outside
+        self.addresses = addresses
 
 
 def exclusive(own: ZoneConfig) -> bool:
@@ -106,7 +108,8 @@ def _net(one: Resource, present: dict[str, netlink.Link], say: list[str]) -> tup
 
 def _anet(zone: str, uuid: str, one: Resource, present: dict[str, netlink.Link],
           say: list[str]) -> tuple[netlink.Link, str, str] | None:
-    wanted, inside = one.get("lower-link"), one.get("linkname")
+    wanted = one.get("lower-link")
+    inside = one.get("linkname")
     lower = "net0" if wanted in ("", "auto") else wanted
     if lower not in present:
         say.append(f"WARNING: anet {inside}: lower-link {lower} does not exist")

@@ -32,7 +32,8 @@ def lower_link(net: Resource) -> str:
 def create(zone: str, own: ZoneConfig) -> None:
     """A VNIC that exists is used as it is. A random MAC address is saved in the configuration. Raises OSError."""
     for net in nets(own):
-        name, over = net.get("physical"), lower_link(net)
+        name = net.get("physical")
+        over = lower_link(net)
         if run([DLADM, "show-vnic", name])[0] == 0:
             continue
         mac = ["-m", net.get("mac-addr")] if net.get("mac-addr") else []

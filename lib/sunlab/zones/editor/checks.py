@@ -101,7 +101,9 @@ def cap(name: str, value: str) -> tuple[int, str | None]:
 
 
 def attr(one: Resource) -> list[str]:
-    name, kind, value = one.get("name"), one.get("type"), one.get("value")
+    name = one.get("name")
+    kind = one.get("type")
+    value = one.get("value")
     wrong = []
     if not name[:1].isalnum():
         wrong.append(f"Invalid attr name {name}: must start with an alpha-numeric character.")
@@ -144,7 +146,8 @@ def zone(name: str, config: ZoneConfig) -> tuple[list[str], str]:
     wrong: list[str] = []
     last = ""
     if not config.get("zonepath"):
-        wrong, last = ["zonepath cannot be empty."], "Required resource missing"
+        wrong = ["zonepath cannot be empty."]
+        last = "Required resource missing"
     if config.get("brand") not in here().brands:
         return [*wrong, f"{name}: unknown brand."], "Invalid document"
     exclusive = config.get("ip-type") == "exclusive"

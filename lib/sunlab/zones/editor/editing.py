@@ -20,7 +20,8 @@ class Wrong(Exception):
 
     def __init__(self, *lines: str, counts: bool = True) -> None:
         super().__init__("\n".join(lines))
-        self.lines, self.counts = lines, counts
+        self.lines = lines
+        self.counts = counts
 
 
 class Leave(Exception):
@@ -31,8 +32,10 @@ class Editing:
     """`prompt`: may ask whoever sits at the terminal. `interactive`: takes commands from there."""
 
     def __init__(self, zone: str, own: ZoneConfig | None, prompt: bool, interactive: bool) -> None:
-        self.zone, self.saved_as = zone, zone
-        self.prompt, self.interactive = prompt, interactive
+        self.zone = zone
+        self.saved_as = zone
+        self.prompt = prompt
+        self.interactive = interactive
         self.config = own
         self.changed = False
         self.scope: Resource | None = None          # being added or changed
@@ -217,7 +220,8 @@ class Editing:
         if schema.kinds()[said.name].single and self.single(own, said.name):
             also = " or a related resource control" if said.name == "capped-memory" else ""
             raise Wrong(f"The {said.name} resource{also} already exists.", counts=False)
-        self.scope, self.old = Resource(said.name, schema.ANET_DEFAULTS if said.name == "anet" else {}), None
+        self.scope = Resource(said.name, schema.ANET_DEFAULTS if said.name == "anet" else {})
+        self.old = None
 
     def single(self, own: ZoneConfig, kind: str) -> bool:
         """Is there one already, or a resource control that is a part of it?"""
@@ -244,7 +248,8 @@ class Editing:
             raise Wrong(f"select {said.name}: No such resource with that id")
         if len(found) > 1:
             raise Wrong(f"select {said.name}: Insufficient specification")
-        self.old, self.scope = found[0], found[0].copy()
+        self.old = found[0]
+        self.scope = found[0].copy()
 
     def do_remove(self, said: Statement) -> None:
         own = self.need()
@@ -286,7 +291,8 @@ class Editing:
     def do_end(self, said: Statement) -> None:
         if self.scope is None:
             raise Wrong("The end command only makes sense in the resource scope.")
-        own, one = self.need(), self.scope
+        own = self.need()
+        one = self.scope
         wrong = checks.complete(one)
         if one.kind in ("capped-memory", "capped-cpu") and not one.pairs and not self.single(own, one.kind):
             wrong.append("ncpus not specified" if one.kind == "capped-cpu" else
@@ -298,7 +304,9 @@ class Editing:
             own.resources[own.resources.index(self.old)] = one
         elif one.kind not in ("capped-memory", "capped-cpu") or one.pairs:
             own.resources.append(one)
-        self.scope, self.old, self.changed = None, None, True
+        self.scope = None
+        self.old = None
+        self.changed = True
 
     def refuse_second(self, own: ZoneConfig, one: Resource) -> None:
         unique = schema.kinds()[one.kind].unique

@@ -31,7 +31,8 @@ class Word:
     __slots__ = ("text", "quoted")
 
     def __init__(self, text: str, quoted: bool = False) -> None:
-        self.text, self.quoted = text, quoted
+        self.text = text
+        self.quoted = quoted
 
     @property
     def mark(self) -> bool:
@@ -43,7 +44,8 @@ class SyntaxWrong(Exception):
 
     def __init__(self, token: str, usage: str = "") -> None:
         super().__init__(token)
-        self.token, self.usage = token, usage
+        self.token = token
+        self.usage = usage
 
 
 class Value:
@@ -51,7 +53,8 @@ class Value:
     __slots__ = ("shape", "items")
 
     def __init__(self, shape: str, items: list[str]) -> None:
-        self.shape, self.items = shape, items
+        self.shape = shape
+        self.items = items
 
 
 class Statement:
@@ -76,7 +79,8 @@ def property_names() -> set[str]:
 def words_of(line: str) -> list[list[Word]]:
     """A line's statements, as words. Raises SyntaxWrong for a quotation that does not end."""
     found: list[list[Word]] = [[]]
-    at, within = 0, 0
+    at = 0
+    within = 0
     while at < len(line):
         letter = line[at]
         at += 1
@@ -114,7 +118,8 @@ def statement(words: list[Word]) -> Statement:
     verb = "help" if words[0].text == "?" else words[0].text
     if verb not in VERBS:
         raise SyntaxWrong(verb[:1])
-    made, rest = Statement(verb), words[1:]
+    made = Statement(verb)
+    rest = words[1:]
     while rest and not rest[0].quoted and rest[0].text.startswith("-"):
         made.options.append(rest.pop(0).text)
     if verb in ("create", "export") or verb == "help":
@@ -192,11 +197,13 @@ def _value(rest: list[Word]) -> Value:
             else:
                 items.append(_joined(rest))
                 rest = rest[_length(rest):]
-        made, rest = Value("list", items), rest[1:]
+        made = Value("list", items)
+        rest = rest[1:]
     elif rest[0].mark:
         raise SyntaxWrong(rest[0].text)
     else:
-        made, rest = Value("simple", [rest[0].text]), rest[1:]
+        made = Value("simple", [rest[0].text])
+        rest = rest[1:]
     if rest:
         raise SyntaxWrong(rest[0].text)
     return made

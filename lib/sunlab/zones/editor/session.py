@@ -59,7 +59,9 @@ class Session(Editing):
 
     def create_options(self, said: Statement) -> tuple[bool, str, str]:
         prefix = "SYS" if here().anet else "SUNW"
-        force, template, detached = False, f"{prefix}default", ""
+        force = False
+        template = f"{prefix}default"
+        detached = ""
         words = list(said.options)
         while words:
             word = words.pop(0)
@@ -103,7 +105,9 @@ class Session(Editing):
         if os.path.exists(config.path_of(self.zone)):
             os.unlink(config.path_of(self.zone))
         instance.remove(self.zone)
-        self.config, self.changed, self.scope = None, False, None
+        self.config = None
+        self.changed = False
+        self.scope = None
 
     def do_commit(self, said: Statement) -> None:
         self.verify(save=True)
@@ -115,7 +119,8 @@ class Session(Editing):
         own = self.need()
         wrong, last = checks.zone(self.zone, own)
         if self.scope is not None:
-            wrong, last = [*wrong, "resource specification incomplete"], last or "Insufficient specification"
+            wrong = [*wrong, "resource specification incomplete"]
+            last = last or "Insufficient specification"
         if last:
             failed = [f"Zone {self.zone} failed to verify"] if save else []
             raise Wrong(*wrong, *failed, f"{self.zone}: {last}")
@@ -146,7 +151,8 @@ class Session(Editing):
         if not force and not self.sure("Are you sure you want to revert", "revert"):
             return
         self.zone = self.saved_as
-        self.config, self.changed = config.load(self.zone), False
+        self.config = config.load(self.zone)
+        self.changed = False
         if self.config is None:
             raise Wrong(f"{self.zone}: no such saved zone to revert to.")
 

@@ -29,8 +29,10 @@ class Info:
     """`everything`: what `info` shows on illumos and `info -a` on Solaris 11.4. `numbered`: in an interactive one."""
 
     def __init__(self, zone: str, config: ZoneConfig, everything: bool, numbered: bool = False) -> None:
-        self.zone, self.config = zone, config
-        self.everything, self.numbered = everything, numbered
+        self.zone = zone
+        self.config = config
+        self.everything = everything
+        self.numbered = numbered
 
     def all(self) -> list[str]:
         lines = [f"zonename: {self.zone}"]

@@ -98,7 +98,8 @@ def fit(zone: Zone, update: bool) -> None:
         raise complaint(zone, "pkg: what the zone's image knows of its host is another host's\n")
     if not here().zone_unavailable:
         publishers.refresh()
-    has, host = root.release(zone.path), here().version
+    has = root.release(zone.path)
+    host = here().version
     if has != host:
         if not update:
             raise complaint(zone, OUT_OF_SYNC.format(host=host, zone=has, name=zone.name))

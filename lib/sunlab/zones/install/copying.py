@@ -49,7 +49,8 @@ def snapshot_of(dataset: str) -> str:
 
 def clone(source: str, zone: Zone, copy: bool, snapshot: str = "") -> None:
     """A ZFS clone where the source is a dataset of its own, else a copy. Raises CopyFailed, NoRoot."""
-    zonepath, above = zone.path, environment.top(source)
+    zonepath = zone.path
+    above = environment.top(source)
     dataset = environment.active(above) if above else root.dataset_at(source)
     if snapshot:
         must(ZFS, "list", "-H", "-t", "snapshot", snapshot)

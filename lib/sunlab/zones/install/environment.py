@@ -15,7 +15,8 @@ from sunlab.zones.install import root, zbe
 
 BRANDS = ("ipkg", "lipkg", "sparse", "solaris")
 ZFS = "/usr/sbin/zfs"
-PARENT, ACTIVE = "org.opensolaris.libbe:parentbe", "org.opensolaris.libbe:active"
+PARENT = "org.opensolaris.libbe:parentbe"
+ACTIVE = "org.opensolaris.libbe:active"
 
 
 class NoRoot(OSError):
@@ -37,7 +38,8 @@ def top(zonepath: str) -> str:
 
 def create(zone: str, zonepath: str, snapshot: str = "") -> None:
     """create_active_ds: an empty root, or a clone, mounted. Raises NoRoot."""
-    own, dataset = config.load(zone), root.dataset_at(zonepath)
+    own = config.load(zone)
+    dataset = root.dataset_at(zonepath)
     if not dataset or own is None or own.get("brand") not in BRANDS:
         return
     above = f"{dataset}/{here().zone_roots}"

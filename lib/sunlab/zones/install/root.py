@@ -21,7 +21,8 @@ LOGIN = "/usr/lib/sunlab/console-login.xml"
 #: Brands whose zones have packages of their own, which must fit the host's.
 PACKAGED = ("ipkg", "lipkg", "sparse", "solaris")
 #: What pkg(7) keeps of the host in a zone of these; one host's is of no use to another (ipkg/detach).
-LINKED, LINKING = "var/pkg/linked", ("ipkg", "lipkg")
+LINKED = "var/pkg/linked"
+LINKING = ("ipkg", "lipkg")
 STANDARD = ("dev", "lastexited", "lu", "root", "SUNWattached.xml", "SUNWdetached.xml")
 
 

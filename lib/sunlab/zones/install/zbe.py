@@ -12,10 +12,13 @@ import time
 from sunlab.spawn import run
 
 ZFS = "/usr/sbin/zfs"
-PARENT, ACTIVE = "org.opensolaris.libbe:parentbe", "org.opensolaris.libbe:active"
+PARENT = "org.opensolaris.libbe:parentbe"
+ACTIVE = "org.opensolaris.libbe:active"
 BOOTED = "sunlab:booted"                # when; the real one's name is nowhere told
-LAST_BOOTED, DENY, FORCE, DESTROY = ("attach-last-booted-zbe", "deny-zbe-clone", "force-zbe-clone",
-                                     "destroy-orphan-zbes")
+LAST_BOOTED = "attach-last-booted-zbe"
+DENY = "deny-zbe-clone"
+FORCE = "force-zbe-clone"
+DESTROY = "destroy-orphan-zbes"
 OPTIONS = (LAST_BOOTED, DENY)           # that the lab knows
 
 
@@ -23,7 +26,9 @@ class Environment:
     __slots__ = ("name", "parent", "active", "booted")
 
     def __init__(self, name: str, parent: str, active: str, booted: str) -> None:
-        self.name, self.parent, self.active = name, parent, active == "on"
+        self.name = name
+        self.parent = parent
+        self.active = active == "on"
         self.booted = int(booted) if booted.isdigit() else 0
 
 
@@ -51,7 +56,8 @@ def chosen(found: list[Environment], here: str, options: list[str]) -> Environme
 
 def attach(above: str, options: list[str]) -> list[list[str]]:
     """Have one belong to this host, and no other of it be active here; the commands that undo it. Raises OSError."""
-    found, here = all_of(above), os.uname().nodename
+    found = all_of(above)
+    here = os.uname().nodename
     if not found:
         raise OSError("ERROR: no zone boot environment")
     one = chosen(found, here, options)
@@ -59,7 +65,8 @@ def attach(above: str, options: list[str]) -> list[list[str]]:
     name = one.name
     if one.parent != here and DENY not in options:
         number = next(n for n in range(1, 1000) if all(e.name != f"{above}/solaris-{n}" for e in found))
-        name, snapshot = f"{above}/solaris-{number}", f"{one.name}@solaris-{number}"
+        name = f"{above}/solaris-{number}"
+        snapshot = f"{one.name}@solaris-{number}"
         must(ZFS, "snapshot", snapshot)
         must(ZFS, "clone", "-o", "canmount=noauto", snapshot, name)
         undo = [[ZFS, "destroy", name], [ZFS, "destroy", snapshot]]

@@ -39,7 +39,9 @@ def test_bash_takes_what_the_package_delivers(tmp_path):
 
 def test_every_group_node_resource_and_monitor_in_a_command_is_completed(coordinator):    # noqa: F811
     coordinator.status = status(web=group(monitors={"page": {}}))
-    context, commands, lacking = click.Context(sundog), [sundog], []
+    context = click.Context(sundog)
+    commands = [sundog]
+    lacking = []
     context.params["control"] = coordinator.path
     for command in commands:
         if isinstance(command, click.Group):

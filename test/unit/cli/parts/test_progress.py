@@ -52,7 +52,8 @@ def test_who_waits_for_a_group_sees_its_present_step(coordinator, sundog, monkey
 
 
 def test_an_upgrade_shows_what_it_waits_for(coordinator, sundog, monkeypatch):    # noqa: F811
-    node, shown = {"state": "up", "version": "1", "run": "old"}, []
+    node = {"state": "up", "version": "1", "run": "old"}
+    shown = []
     coordinator.status.update(nodes={"n2": node}, timeouts={"timeout_s": 0.01})
 
     def step(_, text):
@@ -91,7 +92,8 @@ def test_control_c_among_several_groups_names_those_that_were_not_asked_for(monk
 def test_who_waits_for_an_answer_is_told_each_second(tmp_path, monkeypatch):
     import socket
     monkeypatch.setattr("sundog.control.client.WORD_EACH_S", 0.01)
-    path, words = str(tmp_path / "control"), []
+    path = str(tmp_path / "control")
+    words = []
     monkeypatch.setattr("sundog.control.client.time", SimpleNamespace(monotonic=lambda: 0.1 * len(words)))
     with socket.socket(socket.AF_UNIX) as silent:
         silent.bind(path)

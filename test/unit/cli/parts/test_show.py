@@ -5,7 +5,8 @@ import pytest
 
 from sundog.cli.parts import show
 
-HEAD, ROWS = ("NODE", "STATE"), [("n1", "up"), ("node-22", "down")]
+HEAD = ("NODE", "STATE")
+ROWS = [("n1", "up"), ("node-22", "down")]
 
 
 def test_a_pipe_gets_plain_aligned_columns() -> None:

@@ -11,7 +11,8 @@ STAYS = "ill on n1: db: refused; stays: it has no other node"
 
 def test_a_vote_disk_that_was_removed_is_no_lost_link():
     daemon = MagicMock()
-    daemon.cluster.timing.timeout_s, daemon.cluster.holders = 1, {"kept": None}
+    daemon.cluster.timing.timeout_s = 1
+    daemon.cluster.holders = {"kept": None}
     daemon.node.link_states.return_value = {"public": "up", "disk:kept": "lost", "disk:removed": "down"}
     assert status._node(daemon, "n2", 0)["links"] == {"public": "up", "disk:kept": "lost"}
 

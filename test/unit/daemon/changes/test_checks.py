@@ -25,7 +25,8 @@ def verdicts(old: str, new: str, running: Mapping[str, Dict[str, str]] = {"web":
              preflight: Mapping[str, List[str]] = {}) -> Dict[str, checks.Verdict]:
     async def asked() -> Dict[str, checks.Verdict]:
         daemon = on_n2(cluster(old))
-        daemon.settlement.read, daemon.settlement.remember = AsyncMock(return_value=cluster(new)), AsyncMock()
+        daemon.settlement.read = AsyncMock(return_value=cluster(new))
+        daemon.settlement.remember = AsyncMock()
         daemon.execution.active.return_value = tuple(running)
         daemon.execution.smf.dry_start.return_value = preflight
         daemon.execution.smf.precheck = partial(precheck.findings, host(zfs=NO_DATASET)[0])

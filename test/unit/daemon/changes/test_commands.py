@@ -25,7 +25,8 @@ MORE = """  web2:
 
 class Operator:
     def __init__(self, cluster, capsys):
-        self.cluster, self.capsys = cluster, capsys
+        self.cluster = cluster
+        self.capsys = capsys
 
     async def types(self, *words, on="n3"):
         self.capsys.readouterr()
@@ -150,7 +151,8 @@ def test_a_change_that_fails_leaves_every_group_running(play, monkeypatch):
         raise NotKept("no space left")
 
     async def scene(cluster, ann):
-        file, owner = ann.file(cluster.text("/bin/other").replace("second", "third")), cluster["n1"].smf
+        file = ann.file(cluster.text("/bin/other").replace("second", "third"))
+        owner = cluster["n1"].smf
         owner.dry_start = lambda *_: {"web": ["app: no such user"], "web2": ["app: no such program"]}
         told = await ann.reads("apply", file, "--yes")
         assert told["error"] == "n1: group web: app: no such user" and cluster.entry("n3").epoch == 1
@@ -173,7 +175,8 @@ def test_a_rollback_brings_back_a_group_that_the_change_has_broken_everywhere(pl
     async def scene(cluster, ann):
         monkeypatch.setattr(restart, "_LASTS", 1000)    # a failure on every node is told without this wait
         for machine in cluster.machines:
-            machine.smf.enable, machine.smf.stop_directly = refuse, lambda *_: None
+            machine.smf.enable = refuse
+            machine.smf.stop_directly = lambda *_: None
         told = await ann.reads("apply", ann.file(cluster.text("/bin/broken")), "--yes")
         assert not told["ok"] and told["version"] == 2 and list(told["failed"]) == ["web"]
         await cluster.until(lambda: len(cluster.entry("n3").failures) == 3 and cluster.entry("n3").state == "offline",
@@ -193,7 +196,8 @@ def test_a_change_that_waits_for_a_slow_stop_admits_no_other_and_can_be_called_o
     monkeypatch.setattr("sundog.daemon.groups.doing.killed_after_s", lambda resource: 600.0)
 
     async def scene(cluster, ann):
-        slow, ledger = cluster["n2"].smf, lambda: cluster["n3"].run.node.ledger
+        slow = cluster["n2"].smf
+        ledger = lambda: cluster["n3"].run.node.ledger
         slow.disable = lambda *_: slow.now.update({fmri: Seen("online", True) for fmri in slow.now if "web2" in fmri})
         control = Control(cluster["n1"].smf.control)
         control.answer_s = 100

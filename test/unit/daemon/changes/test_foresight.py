@@ -25,8 +25,11 @@ def in_maintenance(configured, *keys):
 
 def on_n2(configured):
     daemon = Mock(loop=asyncio.get_running_loop(), forecasting=asyncio.Lock(), identity="")
-    daemon.name, daemon.health.unfit, daemon.journal.path = "n2", "", "journal"
-    daemon.settlement.cluster, daemon.node.ledger = configured, settled(configured)
+    daemon.name = "n2"
+    daemon.health.unfit = ""
+    daemon.journal.path = "journal"
+    daemon.settlement.cluster = configured
+    daemon.node.ledger = settled(configured)
     daemon.settlement.refused = {}
     daemon.children.call = AsyncMock(return_value={})
     daemon.explain = AsyncMock(return_value={"candidates": []})
@@ -53,14 +56,18 @@ def test_a_preview_names_tied_groups_and_who_uses_them(text, asked, said):
     (OLD, OLD, ("node n1",), "web restart n2, db move n2"),
     (OLD, OLD, ("node n1", "node n2"), "db stop None, web stop None")], ids=range(5))
 def test_a_diff_says_where_a_restart_ends_and_what_goes_along(old, new, drained, expected):
-    before, after = cluster(old), cluster(new.replace("tank", "other"))
+    before = cluster(old)
+    after = cluster(new.replace("tank", "other"))
     found = impacts(before, after, diff(before, after), in_maintenance(before, *drained), (), {})
     assert ", ".join(f"{one.group} {one.action} {one.to}" for one in found) == expected
 
 
 def test_no_change_stops_a_suspended_group_that_runs_after_the_changed_one():
-    before, after, daemon = cluster(OLD), cluster(OLD.replace("tank", "other")), Mock()
-    daemon.settlement.cluster, daemon.node.ledger = before, in_maintenance(before, "group web")
+    before = cluster(OLD)
+    after = cluster(OLD.replace("tank", "other"))
+    daemon = Mock()
+    daemon.settlement.cluster = before
+    daemon.node.ledger = in_maintenance(before, "group web")
     daemon.settlement.extensible.return_value = {}
     with pytest.raises(ConfigProblem, match="group web is suspended"):
         to_stop(daemon, before, after, diff(before, after), None)

@@ -31,7 +31,8 @@ def cluster(text):
     ("web:", "www:", [("web", "stop", None, None), ("www", "start", "n2", None)]),
     ("groups:", "groups: # all", [])])
 def test_each_group_that_a_change_concerns_is_named(old, new, expected):
-    before, after = cluster(OLD), cluster(OLD.replace(old, new))
+    before = cluster(OLD)
+    after = cluster(OLD.replace(old, new))
     change = diff(before, after)
     found = impacts(before, after, change, settled(before), change.extended, {"db": Times([3, 90, 2], [2])})
     assert [(one.group, one.action, one.to, one.seconds) for one in found] == expected

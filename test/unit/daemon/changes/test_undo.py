@@ -24,7 +24,8 @@ def fail_to_start(cluster, attempts):
                 return enable(fmris)
             attempts.append(machine.name)
             raise SundogError("it does not start")
-        machine.smf.enable, machine.smf.stop_directly = enable_unless_broken, lambda *_: None
+        machine.smf.enable = enable_unless_broken
+        machine.smf.stop_directly = lambda *_: None
     for machine in cluster.machines:
         install(machine)
 
@@ -41,7 +42,8 @@ def test_at_a_terminal_a_change_that_fails_is_undone_and_can_be_corrected(play, 
     async def scene(cluster, ann):
         await in_format(cluster, format)
         assert (await ann.types("group", "move", "web", "--node", "n2"))[0] == 0
-        attempts, file = [], cluster.tmp_path / "new" / "cluster.yaml"
+        attempts = []
+        file = cluster.tmp_path / "new" / "cluster.yaml"
         fail_to_start(cluster, attempts)
         assert (await ann.types("export", file.parent))[0] == 0
         file.write_text(file.read_text().replace("start: second", "start: broken"))
@@ -64,7 +66,8 @@ def test_at_a_terminal_a_change_that_fails_is_undone_and_can_be_corrected(play, 
 def test_a_later_change_of_somebody_else_is_not_undone(play, monkeypatch):  # noqa: F811
     async def scene(cluster, ann):
         await in_format(cluster, formats.THIRD)
-        owner, text = cluster["n1"].smf, cluster.text("/bin/other")
+        owner = cluster["n1"].smf
+        text = cluster.text("/bin/other")
         app = next(fmri for fmri in owner.now if fmri.endswith("web,app"))
         monkeypatch.setattr(verification, "STEADY_S", 600.0)
         first = asyncio.ensure_future(ann.reads("apply", ann.file(text), "--yes", "--rollback"))
@@ -81,10 +84,12 @@ def test_a_later_change_of_somebody_else_is_not_undone(play, monkeypatch):  # no
 def test_a_resource_that_is_in_use_or_does_not_stop_leaves_the_configuration_as_it_was(play):  # noqa: F811
     async def scene(cluster, ann):
         await in_format(cluster, formats.THIRD)
-        owner, before = cluster["n1"].smf, cluster.text().replace("  web2:", SIDE)
+        owner = cluster["n1"].smf
+        before = cluster.text().replace("  web2:", SIDE)
         assert (await ann.reads("apply", ann.file(before)))["ok"]
         await ann.settled(2)
-        epoch, file = cluster.entry("n3").epoch, ann.file(before.replace("start: one", "start: two"))
+        epoch = cluster.entry("n3").epoch
+        file = ann.file(before.replace("start: one", "start: two"))
         owner.holders = lambda group, name: ["process 312 (sh)"] * (name == "side")
         assert "process 312" in (await ann.reads("apply", file, "--yes"))["error"]
         del owner.holders
@@ -112,7 +117,8 @@ def test_without_rollback_a_resource_that_does_not_start_again_fails_the_command
             def enable(fmris, smf=machine.smf, enable=machine.smf.enable):
                 enable(tuple(fmri for fmri in fmris if not fmri.endswith(("web,side", "group:web"))))
                 smf.now.update({fmri: Seen("maintenance", False) for fmri in fmris if fmri.endswith("web,side")})
-            machine.smf.enable, machine.smf.stop_directly = enable, lambda *_: None
+            machine.smf.enable = enable
+            machine.smf.stop_directly = lambda *_: None
         told = await ann.reads("apply", ann.file(before.replace("start: one", "start: two")), "--yes")
         assert not told["ok"] and told["version"] == 3 and "side" in told["failed"]["web"]
     play(250, scene)

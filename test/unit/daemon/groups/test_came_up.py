@@ -17,7 +17,8 @@ def test_a_pool_that_came_up_with_its_host_is_exported_before_its_group_starts_a
         def stop_directly(group: Group, name: str) -> None:
             time.sleep(0.2)                             # an export takes its time
             happened.append("exported")
-        machine.smf.came_up, machine.smf.stop_directly = came_up, stop_directly
+        machine.smf.came_up = came_up
+        machine.smf.stop_directly = stop_directly
 
     def watch(machine: Machine) -> None:
         enable = machine.smf.enable

@@ -161,7 +161,8 @@ def test_a_disable_that_fails_is_ordered_again_for_long_before_the_group_counts_
 
     async def scene(stage: Stage) -> None:
         await stage.up()
-        real, said = stage.smf.disable, ["svcadm failed with status -15"] * failures
+        real = stage.smf.disable
+        said = ["svcadm failed with status -15"] * failures
 
         def disable(fmris: Tuple[str, ...], lasting: bool) -> None:
             if said:
@@ -353,7 +354,8 @@ def test_an_enable_that_fails_after_the_stop_was_ordered_is_no_failed_stop():
 
 def test_sweeps_that_hang_keep_no_other_group_from_starting():
     async def scene(stage: Stage) -> None:
-        hangs, begun = threading.Event(), threading.Semaphore(0)
+        hangs = threading.Event()
+        begun = threading.Semaphore(0)
 
         def sweep(group: str, name: str) -> None:
             begun.release()

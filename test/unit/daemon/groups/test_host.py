@@ -161,7 +161,8 @@ def test_a_host_that_goes_to_another_milestone_ends_its_coordinator_though_that_
 
 def test_a_preflight_is_ended_with_the_command_it_runs_and_begins_no_other(monkeypatch: pytest.MonkeyPatch) -> None:
     """It would go on, and the next daemon's beside it."""
-    began, ended = threading.Event(), []
+    began = threading.Event()
+    ended = []
 
     def preflight(host: Host, params: Any, known: Any) -> List[Any]:
         began.set()

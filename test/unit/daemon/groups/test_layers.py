@@ -30,7 +30,9 @@ class Host:
     """A track and svc.startd. `there`: the resources from the beginning of a start to the end of a stop."""
 
     def __init__(self, seed: int) -> None:
-        self.random, self.now, self.track = random.Random(seed), 0.0, Track(SHOP)
+        self.random = random.Random(seed)
+        self.now = 0.0
+        self.track = Track(SHOP)
         self.machine = Machine(of(platform.SOLARIS), {}, lambda path: False, lambda fmri: False)
         self.methods: List[orders.Run] = []
         self.there: Set[str] = set()

@@ -19,7 +19,8 @@ class Nothing(NamedTuple):
     pass
 
 
-DATA, GROUP = "svc:/system/sundog/resource/zpool:web,data", "svc:/system/sundog/group:web"
+DATA = "svc:/system/sundog/resource/zpool:web,data"
+GROUP = "svc:/system/sundog/group:web"
 WEB = Group("web", ("n1", "n2", "n3"), (Resource("data", "zpool", (), Nothing()),))
 
 

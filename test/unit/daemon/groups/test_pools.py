@@ -16,7 +16,8 @@ from sundog.resource import zpool
 from sundog.solaris.storage import pooldisks
 from unit.resource.disk_labels import host, status, write_label
 
-A, B = 11, 22
+A = 11
+B = 22
 DATA = Resource("data", "zpool", (), zpool.Params(PoolName("tank")))
 FMRI = DATA.instance("db")
 ENTRY = GroupEntry("starting", "n1", 3, holds=("pool tank",), devices={"pool tank": PoolDevices((join_tags((A, B)),))})
@@ -26,7 +27,8 @@ ONLY_A = status("c0t1d0 ONLINE 0", f"{B} UNAVAIL 0")
 class Owner:
     def __init__(self, answer, ledger_format=formats.THIRD):
         self.ledger = Ledger(groups={"db": ENTRY}, format=ledger_format)
-        self.events, self.codes = asyncio.Queue(), []
+        self.events = asyncio.Queue()
+        self.codes = []
         here, self.script = host(zpool_status=answer)
         execution = SimpleNamespace(active=lambda: ("db",), tracks={"db": Track(Group("db", ("n1",), (DATA,)))})
         self.watch = PoolWatch(asyncio.get_running_loop(), here.run, execution, lambda: self.ledger,

@@ -36,7 +36,10 @@ def test_a_result_says_nothing_about_a_later_failure():
 def test_the_failed_resource_and_what_it_needs_are_checked_and_an_error_is_no_result(monkeypatch):
     monkeypatch.setattr(daemon, "EACH_S", 0.0)
     monkeypatch.setattr(daemon, "_LOOK_S", 0.001)
-    answers, asked, happened, passing = [{"web"}, SundogError("dladm failed")], [], [], []
+    answers = [{"web"}, SundogError("dladm failed")]
+    asked = []
+    happened = []
+    passing = []
 
     def failing(cluster, resources, known):
         asked.append([one.name for one in resources["web"]])

@@ -306,7 +306,8 @@ def test_nor_is_one_that_a_run_before_has_failed_to_stop(data, seen, assigned, n
 def test_nor_is_one_whose_start_method_was_seen_to_run():
     """SMF ends it when its time is over, or its outcome finds no coordinator: nothing more is heard of it."""
     runs = {**app_states("online", "offline", "offline"), APP: Seen("offline", True)}
-    before, meanwhile = Track(COMMAND), Track(COMMAND)
+    before = Track(COMMAND)
+    meanwhile = Track(COMMAND)
     before.activate(3)
     before.look(0, runs)
     assert not excused(before)

@@ -68,7 +68,9 @@ class Host:
     """A Health whose looks are given by hand."""
 
     def __init__(self, action, active):
-        self.told, self.ends, self.changes = [], 0, 0
+        self.told = []
+        self.ends = 0
+        self.changes = 0
         spec = Probe(action, 30.0)
         self.now = 0.0
         self.health = Health(self, lambda: Protection(processes=spec, memory=spec, root_disk=spec), "/nowhere",
@@ -135,7 +137,8 @@ class Peer:
     """Failfast as Orders see it."""
 
     def __init__(self):
-        self.sent, self.told = [], []
+        self.sent = []
+        self.told = []
 
     def send(self, datagram):
         self.sent.append(datagram)
@@ -143,7 +146,8 @@ class Peer:
 
     def answers(self, orders, *more, bad=False):
         """Answer all that was sent so far."""
-        sent, self.sent = self.sent, []
+        sent = self.sent
+        self.sent = []
         for datagram in sent:
             verb, name = datagram.split(b"\0")[0].split()[:2]
             said = [b"bad", verb, name] if bad else [b"ok", name, *(more if verb == b"state" else ())]
@@ -216,7 +220,9 @@ def test_what_was_acknowledged_before_the_last_word_is_no_answer_to_it():
 def test_nor_is_an_answer_that_comes_late_to_the_same_word_said_before():
     async def run(orders, peer):
         orders.ask()
-        said, peer.sent = peer.sent, []                 # among it that there is no deadline
+        # among it that there is no deadline
+        said = peer.sent
+        peer.sent = []
         orders.stop_by(5.0)
         orders.stop_by(None)
         peer.sent = said

@@ -15,7 +15,8 @@ from sundog.daemon.holders.worker import HolderWorker
 from sundog.link.holder import HolderFailed, HolderRefused, Passive
 from sundog.link.partition.disk import SlotDisk
 
-KEY, BLANK = bytes(32), bytes(1 << 17)
+KEY = bytes(32)
+BLANK = bytes(1 << 17)
 
 
 class Scripted(Passive):

@@ -17,7 +17,8 @@ from sundog.daemon.holders.worker import HolderWorker
 from sundog.daemon.holders.workers import Holders
 from sundog.link.partition.disk import SlotDisk
 
-KEY, NODES = bytes(32), ("n1", "n2", "n3")
+KEY = bytes(32)
+NODES = ("n1", "n2", "n3")
 WITHIN_S = 30.0
 
 
@@ -43,7 +44,8 @@ def test_a_write_that_hangs_never_lands_over_what_another_has_had_acknowledged(t
     (tmp_path / "old").write_bytes(bytes(1 << 19))
     os.link(tmp_path / "old", tmp_path / "new")
     path = str(tmp_path / ("new" if name == "d" else "old"))
-    hangs, goes_on = threading.Event(), threading.Event()
+    hangs = threading.Event()
+    goes_on = threading.Event()
 
     class Hanging(SlotDisk):
         def _pwrite(self, raw: bytes, at: int) -> None:
@@ -93,7 +95,9 @@ def test_a_partition_under_two_names_has_one_vote_and_keeps_what_it_acknowledged
     """Two controllers lead to it, as without MPxIO; what was ordered for the second name first comes after it."""
     (tmp_path / "c2").write_bytes(bytes(1 << 19))
     os.link(tmp_path / "c2", tmp_path / "c3")
-    hangs, is_hanging, goes_on = threading.Event(), threading.Event(), threading.Event()
+    hangs = threading.Event()
+    is_hanging = threading.Event()
+    goes_on = threading.Event()
 
     class Hanging(SlotDisk):
         def _pwrite(self, raw: bytes, at: int) -> None:
@@ -105,7 +109,8 @@ def test_a_partition_under_two_names_has_one_vote_and_keeps_what_it_acknowledged
     async def story() -> None:
         answers: "asyncio.Queue[DiskAnswered]" = asyncio.Queue()
         told: List[str] = []
-        loop, racks = asyncio.get_running_loop(), Racks()
+        loop = asyncio.get_running_loop()
+        racks = Racks()
         racks.known = {name: DiskHolder(name, str(tmp_path / name)) for name in ("c2", "c3")}
         aliases = Aliases(racks)                                                    # type: ignore[arg-type]
         holders = Holders(racks, lambda holder: HolderWorker(                       # type: ignore[arg-type]

@@ -15,7 +15,8 @@ from sundog.solaris import sgpersist
 from unit.fence.array import Array
 from unit.pauses import run_without_pauses
 
-A, B = "/dev/rdsk/c0t3d0s2", "/dev/rdsk/c0t4d0s2"
+A = "/dev/rdsk/c0t3d0s2"
+B = "/dev/rdsk/c0t4d0s2"
 LEASE_S = 64.0
 
 
@@ -26,7 +27,8 @@ class World:
         self.array = Array(A, B)
         level = FenceLevel("scsi", Scsi(disks or (A, B), "shop"))
         self.cluster = Cluster("shop", "k", {}, {}, {}, timing=Timing(0.3), fence={"n1": (level,), "n2": (level,)})
-        self.right, self.members = True, ["n1", "n2"]
+        self.right = True
+        self.members = ["n1", "n2"]
         self.running: Set[str] = set()
         # Its end; None: it is always ahead, as if granted for what has just been said.
         self.last_lease: Optional[float] = None
@@ -145,7 +147,8 @@ def test_a_start_that_put_its_key_there_needs_a_lease_from_after_that() -> None:
     """Paused in between it may have been barred: only the cluster can tell."""
     async def scenario() -> None:
         world = World()
-        world.last_lease, world.running = asyncio.get_running_loop().time() + LEASE_S, {"web"}
+        world.last_lease = asyncio.get_running_loop().time() + LEASE_S
+        world.running = {"web"}
         with pytest.raises(NotPermitted, match="no new lease since its key is on the disks"):
             await ready(world.begin(), "web")
     run(scenario)
@@ -163,7 +166,8 @@ def test_no_key_is_put_where_something_may_write() -> None:
     async def scenario() -> None:
         world = World()
         world.other_joins()
-        world.array.held, world.array.types = {A: "n2", B: "n2"}, {A: "5", B: "5"}
+        world.array.held = {A: "n2", B: "n2"}
+        world.array.types = {A: "5", B: "5"}
         one = world.begin()
         one.adopt(["db"])
         world.running = {"db", "web"}
@@ -221,7 +225,8 @@ def test_half_a_mirror_that_is_away_stops_no_start_but_a_strangers_key_does() ->
         world.running = {"web"}
         assert await ready(one, "web") and "SCSI-KEYLESS" in world.told
         assert one.obstacles() == []
-        world.array.silent, world.array.disks[B] = [], {"x": 0xabc}
+        world.array.silent = []
+        world.array.disks[B] = {"x": 0xabc}
         world.running = {"db"}
         one.follow()
         with pytest.raises(NotPermitted, match="0xabc, which is no key of this cluster"):

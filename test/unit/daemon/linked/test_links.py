@@ -45,7 +45,10 @@ class Sides:
     """The cluster data sends to the cluster shop."""
 
     def __init__(self, folder, net):
-        self.folder, self.net, self.port, self.machines = folder, f"127.0.{net}", free_port(), []
+        self.folder = folder
+        self.net = f"127.0.{net}"
+        self.port = free_port()
+        self.machines = []
         for name, key in (("own", os.urandom(32)), ("link", KEY)):
             (folder / name).write_bytes(base64.b64encode(key))
             (folder / name).chmod(0o600)
@@ -97,7 +100,8 @@ def test_the_owner_carries_out_an_event_once_whichever_host_gets_it(tmp_path, ca
         shop = await sides.start("shop", CLUSTER, "receive: {db-moved: {groups: [web], restart: app}, "
                                  f"note: {sides.recorder()}, bad: {{groups: [web], run: /bin/false}}}}")
         owner = shop[shop.owner()]
-        starts, enable = [], owner.smf.enable
+        starts = []
+        enable = owner.smf.enable
         owner.smf.enable = lambda fmris: (starts.append(fmris), enable(fmris))
         data = await sides.start("data", SINGLE, f"addresses: [{sides.net}.9, {sides.net}.3], "
                                  "send: {db-moved: {group: web}}")
@@ -116,7 +120,8 @@ def test_the_owner_carries_out_an_event_once_whichever_host_gets_it(tmp_path, ca
 
         def broken(fmris):
             raise SundogError("it does not start")
-        owner.smf.enable, owner.smf.stop_directly = broken, lambda group, name: None
+        owner.smf.enable = broken
+        owner.smf.stop_directly = lambda group, name: None
         assert (await sides.send(3, "db-moved", "fails")).state == "failed"
         await shop.until(lambda: all(shop.entry(one.name).state == "online" and shop.entry(one.name).owner != owner.name
                                      for one in shop.machines), 40)

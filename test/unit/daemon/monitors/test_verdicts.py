@@ -40,7 +40,8 @@ def test_any_is_bad_when_its_last_member_is_and_members_do_not_act(monkeypatch):
 @pytest.mark.parametrize("frozen", ["web.page", "web.both"])
 def test_all_is_bad_with_one_member_once_nothing_is_frozen(monkeypatch, frozen):
     world = world_with(monkeypatch, "all")
-    before, world.ledger = world.ledger, replace(world.ledger, upkeep={key(frozen): WHY})
+    before = world.ledger
+    world.ledger = replace(world.ledger, upkeep={key(frozen): WHY})
     world.phase(ACTIVE)
     world.found("port", "good")
     world.found("page", "bad", "503")
@@ -54,7 +55,8 @@ def test_all_is_bad_with_one_member_once_nothing_is_frozen(monkeypatch, frozen):
     ("bad", "good", True), ("bad", "bad", False), ("good", "good", False), ("bad", "unknown", False),
     ("bad", None, False)])
 def test_a_silent_target_counts_only_while_another_host_reaches_it(here, there, moves):
-    states, reported = {"n1": here, "n2": there}, []
+    states = {"n1": here, "n2": there}
+    reported = []
 
     async def try_on(group, monitor, nodes):
         return {node: {"state": states[node], "warning": ""} for node in nodes if states[node]}
@@ -70,7 +72,8 @@ def test_a_silent_target_counts_only_while_another_host_reaches_it(here, there, 
 def own_course(verdicts, script="", suspended=(), journal=()):
     """What a host monitor with `final: reset-host` leads to."""
     async def scene():
-        told, tasks = [], []
+        told = []
+        tasks = []
         own = OwnMonitors(asyncio.get_running_loop(), lambda: dict.fromkeys(suspended, WHY),
                           lambda code, *_, **__: told.append(code),
                           lambda work: tasks.append(asyncio.create_task(work)),

@@ -28,7 +28,10 @@ class Node:
     """A coordinator's record, and its connections to the nodes that are `running`."""
 
     def __init__(self, name, folder, running, monitors=PAGE):
-        self.name, self.running, self.path, self.requests = name, running, str(folder / name), 0
+        self.name = name
+        self.running = running
+        self.path = str(folder / name)
+        self.requests = 0
         self.tasks = Tasks(asyncio.get_running_loop(), name)
         self.record = VerifiedQuestions(self.path, self, self.tasks.begin, lambda: None)
         self.record.configure(cluster(monitors))
@@ -69,7 +72,8 @@ def test_a_node_that_was_down_learns_it_and_keeps_it_through_a_restart(tmp_path)
         n1.record.record_good(key())
         await until(lambda: read_verified(n1.path))
         n1.stop()
-        n1, n2 = Node("n1", tmp_path, running), Node("n2", tmp_path, running)
+        n1 = Node("n1", tmp_path, running)
+        n2 = Node("n2", tmp_path, running)
         await until(lambda: read_verified(n2.path))
         n1.stop()
         n2.stop()
@@ -102,8 +106,10 @@ def test_a_changed_monitor_is_not_verified_by_a_late_result_of_the_old_one(tmp_p
 
 def test_a_link_is_verified_only_on_its_own_host(tmp_path):
     async def run():
-        link, running = "link: {type: nic, link: net1}", {}
-        n1, n2 = Node("n1", tmp_path, running, link), Node("n2", tmp_path, running, link)
+        link = "link: {type: nic, link: net1}"
+        running = {}
+        n1 = Node("n1", tmp_path, running, link)
+        n2 = Node("n2", tmp_path, running, link)
         n1.record.record_good(key(link))
         await until(lambda: read_verified(n1.path))
         assert not n1.requests and n2.record.exchange([key(link)]) == [] and not n2.record.keys

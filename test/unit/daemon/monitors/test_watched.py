@@ -52,7 +52,8 @@ class World:
     def __init__(self) -> None:
         found = examine(GROUPS, name="c.yaml", types=parameters(), fetch=lambda name: "")
         assert found.cluster is not None, found.problems
-        self.loop, self.execution = Loop(), Execution(found.cluster)
+        self.loop = Loop()
+        self.execution = Execution(found.cluster)
         self.happened: List[Any] = []
         self.journal: List[Tuple[str, str]] = []
         self.ledger = Ledger(groups={"web": GroupEntry(epoch=4)})

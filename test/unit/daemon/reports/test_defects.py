@@ -6,7 +6,8 @@ from sundog.errors import SundogError
 
 
 def test_a_lasting_defect_is_logged_once_a_minute_and_its_problem_ends_after_it():
-    now, logged = 0, []
+    now = 0
+    logged = []
     defects = Defects("n1", lambda: now, logged.append)
     for now in range(100):
         with defects.caught(HEALTH):

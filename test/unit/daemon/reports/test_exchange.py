@@ -27,7 +27,8 @@ class Monitord:
     """Speaks to a coordinator as monitord does."""
 
     def __init__(self, machine):
-        self.machine, self.hangs = machine, False
+        self.machine = machine
+        self.hangs = False
         self.task = asyncio.ensure_future(self._run())
 
     async def _run(self):
@@ -98,7 +99,8 @@ def test_what_one_node_finds_is_the_verdict_of_all(tmp_path, monkeypatch):
 
         with monkeypatch.context() as patch:
             patch.setattr(liveness.Liveness, "is_hung", property(lambda self: self is hung and self.age_s > 0.5))
-            hung, monitords["n1"].hangs = cluster["n1"].run.daemon.watched.liveness, True
+            hung = cluster["n1"].run.daemon.watched.liveness
+            monitords["n1"].hangs = True
             on_owner, _, _ = await agreed(cluster, "degraded", [("monitord-hung", "monitord", "n1")])
             check = on_owner["groups"]["web"]["watch"]["app"]
             assert check["state"] == "unknown" and check["age_s"] >= 0.5
@@ -120,7 +122,8 @@ def test_what_one_node_finds_is_the_verdict_of_all(tmp_path, monkeypatch):
             alerting.receive({"channels": {"pager": {"failing": True, "error": "status 500"}}})
             await agreed(cluster, "degraded", [("alert-channel-failed", "pager", "n2")])
             alerting._received_at -= 3600
-            silent, absent = ("alertd-down", "alertd", "n2"), ("monitord-down", "monitord", "n2")
+            silent = ("alertd-down", "alertd", "n2")
+            absent = ("monitord-down", "monitord", "n2")
             await agreed(cluster, "degraded", [silent])
             monitords["n2"].task.cancel()
             _, on_n2, _ = await agreed(cluster, "degraded", [silent, absent])

@@ -5,7 +5,8 @@ import pytest
 
 from sundog.daemon.reports.space import FULL, LOW, space_state
 
-MIB, GIB = 1 << 20, 1 << 30
+MIB = 1 << 20
+GIB = 1 << 30
 
 
 @pytest.mark.parametrize(("size", "free", "free_inodes", "state"), [

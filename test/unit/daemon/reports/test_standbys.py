@@ -16,13 +16,15 @@ from unit.daemon.test_three import play
 
 @pytest.mark.slow
 def test_the_leader_of_a_settled_cluster_answers_a_status_without_a_search(tmp_path, monkeypatch):
-    searches, search = [], placement.alone
+    searches = []
+    search = placement.alone
     monkeypatch.setattr(placement, "alone", lambda *given: searches.append(1) or search(*given))
 
     async def scene(cluster):
         await settled(cluster)
         for _ in range(100):
-            leader, before = cluster["n1"].run.node.leader, len(searches)
+            leader = cluster["n1"].run.node.leader
+            before = len(searches)
             await asyncio.sleep(0.25)
             await cluster[leader or "n1"].ask(op="status")
             if leader and 0 < before == len(searches):
@@ -33,7 +35,8 @@ def test_the_leader_of_a_settled_cluster_answers_a_status_without_a_search(tmp_p
 
 @pytest.mark.parametrize(("took_s", "pause_s"), [(0.01, 0.0), (0.25, 5.0), (3.0, 10.0)])
 def test_a_change_is_seen_at_once_unless_the_search_is_slow(took_s, pause_s):
-    cluster, now = large.cluster(), [100.0]
+    cluster = large.cluster()
+    now = [100.0]
     name = next(iter(cluster.groups))
     ledger = replace(large.empty(cluster), groups={name: GroupEntry(ONLINE, "n1")})
     search = StandbySearch(lambda: now[0], itertools.count(0, took_s).__next__)

@@ -86,7 +86,8 @@ async def read_along(seat: Any, heard: bytearray, ask: Callable[[Any], Awaitable
 
 def test_who_reads_along_learns_nothing_of_the_configuration(tmp_path):
     async def scene() -> None:
-        server, heard = serving(tmp_path), bytearray()
+        server = serving(tmp_path)
+        heard = bytearray()
         await server.open([("127.0.3.1", 0)])
         seat = seat_of(server)
         assert await read_along(seat, heard, lambda relay: fetch([relay], KEY, OURS.digest)) == OURS
@@ -100,7 +101,8 @@ def test_who_stands_in_between_with_a_certificate_of_his_own_is_told_nothing(tmp
     async def scene() -> None:
         server = serving(tmp_path)
         await server.open([("127.0.3.1", 0)])
-        seat, own = seat_of(server), certificate()
+        seat = seat_of(server)
+        own = certificate()
         asked = []
 
         async def between(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -194,7 +196,8 @@ def test_an_installed_bundle_is_where_everybody_looks_for_it(tmp_path):
 
 def test_what_travels_takes_the_place_of_no_secret(tmp_path):
     """Any host may have a file of its own by that name."""
-    shelf, secret = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc")), tmp_path / "etc/keys/shop"
+    shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
+    secret = tmp_path / "etc/keys/shop"
     secret.parent.mkdir(parents=True)
     secret.write_text("sesame")
     for text in ("create -b\n", "create -b\nset brand=lx\n"):
@@ -219,7 +222,8 @@ def test_nor_is_a_folder_in_the_way_of_what_travels(tmp_path):
 
 def test_a_file_that_was_edited_in_its_place_counts_and_is_replaced_when_the_next_travels(tmp_path):
     """As with the files of earlier versions, which have no folder of their own but for the resources."""
-    shelf, edited = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc")), tmp_path / "etc/keys/shop"
+    shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
+    edited = tmp_path / "etc/keys/shop"
     shelf.install(Bundle(ZONE, {"keys/shop": "create -b\n"}))
     edited.write_text("create\n")
     mine = examine_file(str(tmp_path / "etc/cluster.yaml"), parameters()).cluster.files

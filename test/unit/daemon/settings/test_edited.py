@@ -65,7 +65,8 @@ def test_where_nothing_runs_the_file_counts(tmp_path):
 
 def shelved(tmp_path: Any, laid_out: str, now: str) -> Tuple[Shelf, str]:
     """A shelf with the first, and the second as cluster.yaml; the digest of the first."""
-    shelf, bundle = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc")), Bundle(laid_out)
+    shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
+    bundle = Bundle(laid_out)
     shelf.put(bundle)
     os.makedirs(shelf.etc)
     with open(os.path.join(shelf.etc, "cluster.yaml"), "w") as file:
@@ -100,7 +101,10 @@ def test_a_restart_renews_the_lease_before_the_instances_are_made_anew(tmp_path,
             os.unlink(os.path.join(one.paths.run, "laid_out"))
         else:
             written(cluster, cluster.text() + "# a comment\n")
-        before, began, goes_on, apply = one.deadline.lease.at, threading.Event(), threading.Event(), one.smf.apply
+        before = one.deadline.lease.at
+        began = threading.Event()
+        goes_on = threading.Event()
+        apply = one.smf.apply
         one.smf.apply = lambda configuration: (began.set(), goes_on.wait(20), apply(configuration))
         one.start()
         await cluster.until(lambda: began.is_set() and one.deadline.lease.at > before + 1.0)

@@ -16,7 +16,9 @@ class Host:
     """n1 of a cluster, and what becomes of its name and key."""
 
     def __init__(self, folder: Any, patch: pytest.MonkeyPatch) -> None:
-        self.folder, self.patch, self.key = folder, patch, folder / "etc-key"
+        self.folder = folder
+        self.patch = patch
+        self.key = folder / "etc-key"
         self.cluster = parse(SOURCE.format(key=self.key, net=1, more=2, port=3121, start="/bin/true"), name="x",
                              types={"task": Task}, files={})
         self.called("n1")

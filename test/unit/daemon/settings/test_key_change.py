@@ -24,7 +24,8 @@ from sundog.link.tcp import rekey
 from unit.daemon.test_three import Three, play
 from unit.witness.witness_site import Site
 
-OLD, NEW = bytes(range(32)), bytes(range(32, 64))
+OLD = bytes(range(32))
+NEW = bytes(range(32, 64))
 TEXT = """\
 cluster: shop
 key_file: {key}
@@ -32,7 +33,9 @@ nodes: {{n1: {{addresses: [127.0.5.1]}}, n2: {{addresses: [127.0.5.2]}}}}
 links: {{lan1: {{type: lan, network: 127.0.5.0/24}}}}
 groups: {{web: {{nodes: [n1, n2], resources: {{app: {{type: exec, start: /bin/true}}}}}}}}
 """
-FIRST, SECOND, THIRD = rekey.made(OLD, NEW), rekey.made(NEW, OLD), rekey.made(NEW)
+FIRST = rekey.made(OLD, NEW)
+SECOND = rekey.made(NEW, OLD)
+THIRD = rekey.made(NEW)
 
 
 def block(writer: str, counter: int = 1) -> Block:
@@ -64,7 +67,8 @@ def test_a_key_file_may_have_two_lines_and_no_third(tmp_path: Path) -> None:
 
 def test_the_key_changes_on_one_node_after_the_other_and_moves_nothing(tmp_path: Path) -> None:
     async def scene(cluster: Three) -> None:
-        loop, key_file = asyncio.get_running_loop(), tmp_path / "key"
+        loop = asyncio.get_running_loop()
+        key_file = tmp_path / "key"
         await cluster.until(lambda: all(cluster.entry(one.name).state == "online" for one in cluster.machines))
         config = cluster["n1"].run.cluster
 
@@ -109,7 +113,8 @@ def sundog(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Captu
 
 
 def test_the_command_makes_one_step_at_a_time_and_none_that_cuts_a_node_off(sundog: Any, tmp_path: Path) -> None:
-    new, away = str(tmp_path / "new"), ("--without", "n1", "--without", "n2")
+    new = str(tmp_path / "new")
+    away = ("--without", "n1", "--without", "n2")
     code, said = sundog("change", new)
     assert code == 0 and said.startswith("n1 accepts the new key beside the old one; do the same on every other node")
     assert accepted(load_key(str(tmp_path / "key"))) == (OLD, NEW)
@@ -180,7 +185,8 @@ def test_a_witness_with_the_clusters_key_or_its_own_serves_who_accepts_it(
     for key in (keys[0], witness_key(keys[0], "w1")):
         site.serve("shop", key)
         site.start()
-        one, other = site.node("n1", key=keys[1]), site.node("n2", key=keys[1])
+        one = site.node("n1", key=keys[1])
+        other = site.node("n2", key=keys[1])
         one.holder = other.holder = "w1"
         one.exchange(block("n1"))
         assert [found.writer for found in other.exchange(None)] == ["n1"]
@@ -196,7 +202,8 @@ def test_a_witness_cannot_speak_as_a_node_nor_make_its_block(site: Site) -> None
         unseal(seal(Frame("n1", "boot", 1, bytes(8), bytes(8), 1), cluster_id("shop"), own), cluster_id("shop"), OLD)
     site.serve("shop", own)
     site.start()
-    node, forger = site.node("n1", key=OLD), site.node("n2", key=own)
+    node = site.node("n1", key=OLD)
+    forger = site.node("n2", key=own)
     node.holder = "w1"
     forger.exchange(block("n2"))
     with pytest.raises(HolderRefused, match="the block of n2 was not made with the cluster's key; .* with a new life"):

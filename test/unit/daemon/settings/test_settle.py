@@ -158,7 +158,8 @@ def test_what_is_asked_for_while_another_comes_into_force_stays(tmp_path: Path) 
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
-        began, goes_on = asyncio.Event(), threading.Event()
+        began = asyncio.Event()
+        goes_on = threading.Event()
 
         def does() -> None:
             one.loop.call_soon_threadsafe(began.set)
@@ -236,7 +237,8 @@ def test_a_holder_that_votes_is_not_given_another_name(tmp_path: Path) -> None:
 
 
 def test_an_older_configuration_that_is_still_being_put_in_force_does_not_come_after_the_newer(tmp_path: Path) -> None:
-    goes_on, written = threading.Event(), []
+    goes_on = threading.Event()
+    written = []
 
     def does() -> None:
         written.append((tmp_path / "etc/cluster.yaml").read_text())
@@ -262,7 +264,9 @@ def test_an_older_configuration_that_is_still_being_put_in_force_does_not_come_a
 
 def test_files_that_are_being_put_in_place_are_waited_for_at_the_end_and_what_smf_makes_of_them_is_not(
         tmp_path: Path) -> None:
-    began, goes_on, hangs = threading.Event(), threading.Event(), threading.Event()
+    began = threading.Event()
+    goes_on = threading.Event()
+    hangs = threading.Event()
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
@@ -308,7 +312,8 @@ def test_groups_whose_instances_are_yet_to_be_made_wait_for_them_also_while_anot
 
 def test_instances_that_cannot_be_made_are_tried_again_and_their_groups_wait(tmp_path: Path) -> None:
     async def scene() -> None:
-        here, tried = Scene(tmp_path), []
+        here = Scene(tmp_path)
+        tried = []
 
         def makes() -> None:
             tried.append(here.held)
@@ -343,7 +348,9 @@ def test_a_group_that_smf_refuses_is_held_and_logged_once_while_the_configuratio
 def test_a_configuration_that_smf_keeps_refusing_is_tried_less_and_less_often_and_at_once_for_an_operator(
         tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     async def scene() -> None:
-        here, tries, pauses = Scene(tmp_path), [], []
+        here = Scene(tmp_path)
+        tries = []
+        pauses = []
 
         async def attempt() -> None:
             tries.append(None)
@@ -370,7 +377,8 @@ def test_a_failing_layout_that_a_new_configuration_overtakes_does_not_end_the_da
         begun.set()
         overtaken.wait(20)
         raise LayoutFailed({"old": "svccfg has failed"})
-    begun, overtaken = threading.Event(), threading.Event()
+    begun = threading.Event()
+    overtaken = threading.Event()
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
@@ -428,7 +436,8 @@ def test_a_node_that_is_taken_out_gives_up_its_vote_first(tmp_path: Path, monkey
     monkeypatch.setattr(settle, "_AGREED_WITHIN_S", 0.0)
 
     async def scene() -> None:
-        one, without = Scene(tmp_path), without_node(OLD, "n2")
+        one = Scene(tmp_path)
+        without = without_node(OLD, "n2")
         one.settlement.ledger = lambda: Ledger(voters={"n1": "a", "n2": "b"})
         answer = await one.settlement.apply(without, {})
         kept = one.shelf.get(one.asked[0])
@@ -459,7 +468,8 @@ def test_a_configuration_that_is_rolled_back_before_this_host_has_it_does_not_co
         tmp_path: Path, fails: bool) -> None:
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
-        here, written = Scene(tmp_path), []
+        here = Scene(tmp_path)
+        written = []
         old = here.settlement.cluster
 
         def write(cluster: Any) -> None:

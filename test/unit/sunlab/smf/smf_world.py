@@ -18,7 +18,8 @@ from sunlab.smf.restarter.orders import (
 from sunlab.smf.restarter.spec import Dependency, Spec
 from sunlab.smf.restarter.throttle import Throttle, of
 
-ILLUMOS, SOLARIS = of(platform.ILLUMOS), of(platform.SOLARIS)
+ILLUMOS = of(platform.ILLUMOS)
+SOLARIS = of(platform.SOLARIS)
 
 
 def fmri(name: str) -> str:

@@ -31,7 +31,8 @@ def door(folder):
 
 
 def test_question_and_answer(folder, door):
-    text, reply = 'a "b" \\ \\u0041 \t\x01 é 犬 🐕 \udcff', Reply()
+    text = 'a "b" \\ \\u0041 \t\x01 é 犬 🐕 \udcff'
+    reply = Reply()
     reply.out(text)
     reply.err("wrong")
     with subprocess.Popen([folder / "svcadm", "enable", "-t", "a b*"], cwd="/", stdin=subprocess.DEVNULL,

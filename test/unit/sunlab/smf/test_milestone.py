@@ -8,7 +8,8 @@ from unit.sunlab.smf.smf_world import World, fmri, needs
 
 def order_of(world: World) -> List[str]:
     """Each step's instances; the world disables them before the next."""
-    steps, outside = [], set(world.machine.units)
+    steps = []
+    outside = set(world.machine.units)
     while outside:
         exposed = leaves(world.machine.graph, outside)
         assert exposed, outside

@@ -131,7 +131,8 @@ def test_a_zone_that_zoneadm_halts_and_boots_again_is_left_alone() -> None:
     wish(keeper, False)
     zone_is(keeper, "running")
     assert said(keeper) == []
-    keeper.acting, keeper.enabled = False, True
+    keeper.acting = False
+    keeper.enabled = True
     goals_are(keeper, "online")
     assert said(keeper) == []
 

@@ -60,7 +60,8 @@ class Anonymizer:
                 continue
             end, kind = self._phrase_at(text, token, phrases)
             if not kind and token[0] not in standins and not is_common(token[1]):
-                end, kind = token.end(1), "word"
+                end = token.end(1)
+                kind = "word"
             if kind:
                 pieces += text[done:token.start()], self._standins.of(kind, text[token.start():end])
                 done = end
@@ -116,7 +117,8 @@ def without_comments(source: str) -> str:
     pieces: List[str] = []
     done = 0
     for token in yaml.scan(source):
-        start, end = max(token.start_mark.index, done), max(token.end_mark.index, done)
+        start = max(token.start_mark.index, done)
+        end = max(token.end_mark.index, done)
         pieces += re.sub(r"[ \t]*#.*", "", source[done:start]), source[start:end]
         done = end
     return "".join(pieces)

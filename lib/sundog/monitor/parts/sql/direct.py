@@ -32,7 +32,8 @@ class Direct(Database):
             talk.close()
             raise
         self.close()
-        self._talk, self._connection = talk, connection
+        self._talk = talk
+        self._connection = connection
 
     def run(self, call: Call, statement: str) -> Rows:
         self._talk.resume(call)

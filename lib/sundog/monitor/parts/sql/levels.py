@@ -96,7 +96,8 @@ def limit_s(call: Call) -> float:
 def ask_database(kind: Type[Database], p: Any, call: Call) -> str:
     # The password comes first: MySQL locks out a host that often leaves without a login.
     password = password_of(p.password_file) if p.password_file else ""
-    reserve, key = call.reserve if p.connection == "keep" else None, (kind, p, call.zone)
+    reserve = call.reserve if p.connection == "keep" else None
+    key = (kind, p, call.zone)
     database: Database = (reserve and reserve.take(key)) or kind(p)
     usable = False
     try:

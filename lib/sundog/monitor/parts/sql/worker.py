@@ -61,12 +61,15 @@ class Worker:
         if "password" in request:
             return self._login(request["password"], request["within_s"])
         kind = MONITORS.module(request["type"])
-        self._p, self._zone, inside.ZLOGIN = made(kind.Params, request["params"]), request["zone"], request["zlogin"]
+        self._p = made(kind.Params, request["params"])
+        self._zone = request["zone"]
+        inside.ZLOGIN = request["zlogin"]
         self._driver = kind.Driver(self._p)
         return None
 
     def _login(self, password: str, within_s: float) -> Any:
-        host, port = str(self._p.host), int(self._p.port or 0)
+        host = str(self._p.host)
+        port = int(self._p.port or 0)
         check = getattr(self._driver, "check", None)
         with ExitStack() as stack:
             if self._zone or check:
@@ -97,7 +100,8 @@ def main() -> None:
     with suppress(ValueError):          # the limit is lower already
         resource.setrlimit(resource.RLIMIT_DATA, (MOST_MEMORY, MOST_MEMORY))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))            # a core file would hold the password
-    line, worker = socket.socket(fileno=0), Worker()
+    line = socket.socket(fileno=0)
+    worker = Worker()
     requests: "queue.SimpleQueue[Optional[bytes]]" = queue.SimpleQueue()
     threading.Thread(target=_listen, args=(line, requests), daemon=True).start()
     for request in iter(requests.get, None):
