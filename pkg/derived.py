@@ -1,7 +1,7 @@
 """What is written from the product itself: SMF manifests of the types, and the tables of the reference."""
 import sys
 from pathlib import Path
-from typing import Any, Dict, Iterator
+from typing import Any, Iterator
 from xml.sax.saxutils import escape, quoteattr
 
 TOP = Path(__file__).resolve().parents[1]
@@ -51,7 +51,7 @@ MANIFEST = """\
 """
 
 
-def files() -> Dict[Path, str]:
+def files() -> dict[Path, str]:
     """Path -> what it is to hold."""
     manifests = {TOP / f"manifests/resource-{name}.xml": manifest(name) for name in RESOURCES.names()}
     pages = {TOP / page: within(TOP / page, BEGIN, table(family)) for page, family in PAGES.items()}
@@ -90,7 +90,7 @@ def operations() -> Iterator[str]:
         yield f"| `{name}` | {one.who} | {one.right} | {needed} | {optional} | {one.answer} |"
 
 
-def named(words: Dict[str, Word]) -> str:
+def named(words: dict[str, Word]) -> str:
     return ", ".join(f"`{key}`{described(word)}" for key, word in words.items()) or "–"
 
 

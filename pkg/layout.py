@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import zipfile
 from pathlib import Path
-from typing import Iterable, Iterator, List, NamedTuple, Sequence, Tuple
+from typing import Iterable, Iterator, NamedTuple, Sequence
 
 import manpages
 from pkgfmt import Action, parse
@@ -21,7 +21,7 @@ RESTART = (("restart_fmri", "svc:/system/sundog/upgrade:default"),)
 PYTHON_VERSIONS = [f"3.{minor}" for minor in range(9, 15)]
 
 #: An action of the manifest, and the content of its payload.
-Item = Tuple[Action, bytes]
+Item = tuple[Action, bytes]
 
 
 class Source(NamedTuple):
@@ -41,7 +41,7 @@ class Release(NamedTuple):
     date: str
 
 
-def find_pythons() -> List[str]:
+def find_pythons() -> list[str]:
     """The Pythons on the PATH that Sundog runs on. A name that cannot be run, such as an idle shim, does not count."""
     found = filter(None, (shutil.which(f"python{version}") for version in PYTHON_VERSIONS))
     return [python for python in found
@@ -49,7 +49,7 @@ def find_pythons() -> List[str]:
 
 
 def lay_out(source: Source, release: Release, wheels: Iterable[Path], pythons: Sequence[str],
-            proto: Path) -> List[Action]:
+            proto: Path) -> list[Action]:
     """Write the whole package below `proto`, and return its manifest. Payloads are relative to `proto`."""
     items = [*stamped(from_tree(source), release.version), release_file(release), *manuals(release)]
     for wheel in wheels:
@@ -116,7 +116,7 @@ def from_wheel(wheel: Path) -> Iterator[Item]:
     yield Action("license", f"licences/{name}", (("license", name),)), licence
 
 
-def write(items: Sequence[Item], proto: Path) -> List[Action]:
+def write(items: Sequence[Item], proto: Path) -> list[Action]:
     for action, content in items:
         target = proto / action.payload
         if action.payload and not (target.is_file() and target.read_bytes() == content):

@@ -4,7 +4,7 @@ It knows the Markdown that those pages use: headings, paragraphs, lists, fenced 
 """
 import re
 from pathlib import Path
-from typing import Iterator, List, NamedTuple, Tuple
+from typing import Iterator, NamedTuple
 
 REFERENCE = Path(__file__).resolve().parents[1] / "docs/reference"
 
@@ -14,7 +14,7 @@ class Page(NamedTuple):
     section: int
     summary: str
     synopsis: str
-    sources: Tuple[str, ...]
+    sources: tuple[str, ...]
 
     @property
     def path(self) -> str:
@@ -46,7 +46,7 @@ def roff(page: Page, version: str, date: str) -> str:
 
 def converted(markdown: str) -> Iterator[str]:
     verbatim = False
-    columns: List[str] = []
+    columns: list[str] = []
     for line in markdown.splitlines():
         heading = re.match(r"(#+) (.*)", line)
         item = re.match(r" *([*-]|\d+\.) (.*)", line)
@@ -71,7 +71,7 @@ def converted(markdown: str) -> Iterator[str]:
             yield inline(line.strip())
 
 
-def row(columns: List[str], cells: List[str]) -> Iterator[str]:
+def row(columns: list[str], cells: list[str]) -> Iterator[str]:
     """A row as a tagged paragraph: the tables are too wide for a terminal."""
     yield from (".TP", inline(cells[0])) if cells[0] else (".IP",)
     said = [cell if len(columns) == 2 else f"{column}: {cell}" for column, cell in zip(columns[1:], cells[1:])

@@ -1,7 +1,7 @@
 """Lines of an IPS manifest as values, and as text in the order and form that pkgfmt(1) gives it."""
 import re
 import shlex
-from typing import Iterable, Iterator, List, NamedTuple, Tuple
+from typing import Iterable, Iterator, NamedTuple
 
 ORDER = {"set": 1, "user": 3, "license": 4, "depend": 5}
 #: The attribute that names an action, which goes first.
@@ -14,9 +14,9 @@ BREAK = " \\\n    "
 class Action(NamedTuple):
     kind: str
     payload: str                            # the file that it delivers, or nothing
-    pairs: Tuple[Tuple[str, str], ...]      # a name may have several values
+    pairs: tuple[tuple[str, str], ...]      # a name may have several values
 
-    def values(self, name: str) -> List[str]:
+    def values(self, name: str) -> list[str]:
         return [value for key, value in self.pairs if key == name]
 
 
@@ -34,14 +34,14 @@ def formatted(actions: Iterable[Action]) -> str:
     return "".join(line(action) + "\n" for action in sorted(actions, key=place))
 
 
-def place(action: Action) -> Tuple[object, ...]:
+def place(action: Action) -> tuple[object, ...]:
     name = "".join(action.values(KEYS[action.kind])[:1])
     first = SET_FIRST.index(name) if name in SET_FIRST else len(SET_FIRST) + (not name.startswith("pkg."))
     return ORDER.get(action.kind, 2), first, action.values("type"), name
 
 
 def line(action: Action) -> str:
-    def rank(pair: Tuple[str, str]) -> Tuple[int, str, str]:
+    def rank(pair: tuple[str, str]) -> tuple[int, str, str]:
         name, value = pair
         if name.startswith("variant."):
             return 7, name, value

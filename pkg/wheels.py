@@ -9,7 +9,6 @@ import sys
 import sysconfig
 import tempfile
 from pathlib import Path
-from typing import Dict, List
 
 CARRIED = Path(__file__).resolve().with_name("carried.txt")
 CACHE = CARRIED.parents[1] / ".cache/wheels"
@@ -22,7 +21,7 @@ class FetchError(Exception):
     """The wheels are not in the cache, and pip cannot get them."""
 
 
-def fetch(cache: Path = CACHE) -> List[Path]:
+def fetch(cache: Path = CACHE) -> list[Path]:
     """Return the wheels. pip runs, with its own settings, only if the cache lacks a wheel with the right hash."""
     wanted = re.findall(r"--hash=sha256:(\w+)", CARRIED.read_text(encoding="utf-8"))
     cache.mkdir(parents=True, exist_ok=True)
@@ -36,7 +35,7 @@ def fetch(cache: Path = CACHE) -> List[Path]:
     return sorted(found[digest] for digest in wanted)
 
 
-def _by_hash(cache: Path) -> Dict[str, Path]:
+def _by_hash(cache: Path) -> dict[str, Path]:
     return {hashlib.sha256(wheel.read_bytes()).hexdigest(): wheel for wheel in cache.glob("*.whl")}
 
 
@@ -52,7 +51,7 @@ def _download(cache: Path) -> None:
             os.replace(wheel, cache / wheel.name)
 
 
-def _pip() -> List[str]:
+def _pip() -> list[str]:
     """The command that runs pip. A Python without pip usually has the wheel that venv installs it from."""
     if importlib.util.find_spec("pip"):
         return [sys.executable, "-m", "pip"]

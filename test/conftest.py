@@ -6,7 +6,7 @@ import random
 import signal
 import sys
 from pathlib import Path
-from typing import Any, Generator, List, Tuple
+from typing import Any, Generator
 
 import pytest
 
@@ -65,7 +65,7 @@ def pytest_make_collect_report(collector: pytest.Collector) -> Generator[None, A
 
 
 @pytest.hookimpl(trylast=True)
-def pytest_collection_modifyitems(config: pytest.Config, items: List[pytest.Item]) -> None:
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """First what mostly waits, beside the simulation; last what is short, which keeps every worker busy to the end."""
     seed = config.getoption("--shuffle")
     if seed is not None:
@@ -75,7 +75,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: List[pytest.Item
     items.sort(key=lambda item: ranks[item.path])
 
 
-def shuffled_place(item: pytest.Item, seed: int) -> Tuple[float, ...]:
+def shuffled_place(item: pytest.Item, seed: int) -> tuple[float, ...]:
     """A seed gives the tests of a file the same order, whichever other tests are selected.
 
     Tests with the same parameters of a shared fixture stay together, or it would be built again and again.

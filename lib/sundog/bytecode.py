@@ -12,7 +12,7 @@ import os
 import py_compile
 import sys
 from pathlib import Path
-from typing import Collection, List
+from typing import Collection
 
 INSTALLED = Path("/usr/lib/sundog/lib")
 #: Compiled last: /usr/lib/sundog/python prefers a Python that has byte code for this file.
@@ -56,7 +56,7 @@ def remove_undelivered(library: Path, delivered_tags: Collection[str]) -> None:
             folder.rmdir()
 
 
-def main(arguments: List[str]) -> int:
+def main(arguments: list[str]) -> int:
     if len(arguments) < 2 or arguments[0] not in ("compile", "remove"):
         sys.exit(USAGE)
     action, library, *delivered_tags = arguments

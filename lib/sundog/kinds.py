@@ -2,7 +2,7 @@
 
 A type's file has
 * `Params`, a NamedTuple: its keys in cluster.yaml, each annotated with a kind of word and what it is:
-  `pool: Annotated[PoolName, "the pool"]`, Optional[…] and Tuple[…, ...] of these too; a default makes a key optional;
+  `pool: Annotated[PoolName, "the pool"]`, Optional[…] and tuple[…, ...] of these too; a default makes a key optional;
 * `EXAMPLE`: itself as cluster.yaml has it; `TITLE`: what it is, in a few words;
 * `NEEDS`, where it needs more than Python: packages that its functions import when they are called;
 * the functions of its family (for a resource: sundog/resource/__init__.py).
@@ -15,7 +15,7 @@ What the types share is here too. SMF methods import this page at every start: w
 import os
 import sys
 from enum import Enum
-from typing import Any, Callable, Dict, Iterable, Iterator, List, Mapping, NamedTuple, Tuple, TypeVar, get_args
+from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, TypeVar, get_args
 
 from sundog.errors import ConfigProblem, SundogError
 
@@ -116,7 +116,7 @@ class ByType(Mapping[str, Part]):
     def __init__(self, names: Iterable[str], make: Callable[[str], Part]) -> None:
         self._names = tuple(names)
         self._make = make
-        self._made: Dict[str, Part] = {}
+        self._made: dict[str, Part] = {}
 
     def __iter__(self) -> Iterator[str]:
         return iter(self._names)
@@ -137,7 +137,7 @@ class ByType(Mapping[str, Part]):
         return self._made[name]
 
 
-def usable(types: Mapping[str, Part]) -> Dict[str, Part]:
+def usable(types: Mapping[str, Part]) -> dict[str, Part]:
     """All but the defective types. Their defects are reported where a configuration names them."""
     found = {}
     for name in types:
@@ -156,7 +156,7 @@ class Family:
         self.called = called
         self.defaults = defaults
 
-    def names(self) -> Tuple[str, ...]:
+    def names(self) -> tuple[str, ...]:
         """A type for each file, with '-' for '_'; what they share lies in folders of its own."""
         files = {name for folder in _imported(self.package).__path__ for name in os.listdir(folder)}
         stems = (name[:-3] for name in files if name.endswith(".py") and name != "__init__.py")
@@ -185,7 +185,7 @@ class Family:
         """Type name -> its parameters class, as the configuration reads it."""
         return ByType(self.names(), lambda name: self.module(name).Params)
 
-    def having(self, thing: str) -> Tuple[str, ...]:
+    def having(self, thing: str) -> tuple[str, ...]:
         """The types that hold such a thing, of which there is one in the cluster: "pool" (Field.exclusive)."""
         from typing import get_type_hints
         hints = usable(ByType(self.names(), lambda name: get_type_hints(self.module(name).Params)))
@@ -203,7 +203,7 @@ class Family:
         """A function that a type may have, or None."""
         return getattr(self.module(name), hook, None)
 
-    def lacking(self, name: str) -> List[Problem]:
+    def lacking(self, name: str) -> list[Problem]:
         """The packages that a type needs and this host has not."""
         needs = getattr(self.module(name), "NEEDS", ())
         if not needs:

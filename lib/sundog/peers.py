@@ -7,7 +7,7 @@ import asyncio
 import hashlib
 import json
 import os
-from typing import Any, Callable, Coroutine, Dict, Iterable, List, Mapping, Optional, Tuple, TypeVar
+from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional, TypeVar
 
 from sundog.config.limits import MAX_MESSAGE_BYTES
 from sundog.config.model import Cluster
@@ -27,9 +27,9 @@ _NEXT_LINK_S = 0.25
 #: A dead host does not cost the whole limit of a long operation.
 _CONNECTS_WITHIN_S = 10.0
 
-Answer = Dict[str, Any]
+Answer = dict[str, Any]
 T = TypeVar("T")
-Opened = Tuple[sealed.Ciphered, asyncio.StreamWriter]
+Opened = tuple[sealed.Ciphered, asyncio.StreamWriter]
 #: What a connection raises when it breaks or brings no JSON object.
 BROKEN = (OSError, asyncio.TimeoutError, asyncio.IncompleteReadError, ValueError, RecursionError)
 
@@ -54,10 +54,10 @@ class Peers:
         self._key = key
         self._members = members
 
-    def others(self) -> List[str]:
+    def others(self) -> list[str]:
         return [node for node in self.cluster().nodes if node != self.name]
 
-    def up(self) -> List[str]:
+    def up(self) -> list[str]:
         joined = set(self._members() if self._members else self.others())
         return [node for node in self.others() if node in joined]
 
@@ -69,13 +69,13 @@ class Peers:
         return answer
 
     async def ask_all(self, request: Mapping[str, Any], nodes: Optional[Iterable[str]] = None,
-                      within_s: float = WITHIN_S) -> Dict[str, Answer]:
+                      within_s: float = WITHIN_S) -> dict[str, Answer]:
         """Each node's answer. A failure has `"ok": false`, and `unreachable` and `older` where they apply."""
         names = self.others() if nodes is None else [node for node in nodes if node != self.name]
         return dict(await asyncio.gather(*(self._outcome(node, request, within_s) for node in names)))
 
     async def ask_any(self, request: Mapping[str, Any], good: Callable[[Answer], bool] = bool,
-                      within_s: float = WITHIN_S) -> Tuple[str, Answer]:
+                      within_s: float = WITHIN_S) -> tuple[str, Answer]:
         """The first good answer and its node. All are asked, so the request must change nothing. Raises Unreachable."""
         tasks = [asyncio.ensure_future(self._outcome(node, request, within_s)) for node in self.others()]
         said = None
@@ -90,7 +90,7 @@ class Peers:
                 task.cancel()
         raise Unreachable("no other host has an answer", said=said)
 
-    async def _outcome(self, node: str, request: Mapping[str, Any], within_s: float) -> Tuple[str, Answer]:
+    async def _outcome(self, node: str, request: Mapping[str, Any], within_s: float) -> tuple[str, Answer]:
         try:
             return node, await self._exchange(node, request, within_s)
         except Unreachable as error:
@@ -114,7 +114,7 @@ def of_this_host(path: str = CLUSTER) -> Peers:
     return Peers(lambda: cluster, host if host in cluster.nodes else host.split(".")[0], load_key(cluster.key_file))
 
 
-async def exchange(who: str, addresses: List[Tuple[str, int]], key: bytes, request: Mapping[str, Any],
+async def exchange(who: str, addresses: list[tuple[str, int]], key: bytes, request: Mapping[str, Any],
                    within_s: float) -> Answer:
     """One request to the first of `addresses` that proves the key. Raises Unreachable."""
     async def talk() -> Answer:
@@ -141,7 +141,7 @@ def _as_task(work: Coroutine[Any, Any, T]) -> "asyncio.Task[T]":
     return task
 
 
-async def _first(who: str, addresses: List[Tuple[str, int]], key: bytes) -> Opened:
+async def _first(who: str, addresses: list[tuple[str, int]], key: bytes) -> Opened:
     waiting = list(addresses)
     tried = []
     chosen = None

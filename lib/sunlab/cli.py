@@ -8,7 +8,7 @@ import os
 import subprocess
 import sys
 from pathlib import Path
-from typing import Callable, Dict, List, Optional
+from typing import Callable, Optional
 
 from sunlab.demo import TEXT, add_options
 from sunlab.disks.fault import FORM
@@ -107,7 +107,7 @@ def shell(options: argparse.Namespace) -> int:
     os.execvpe(argv[0], argv, {**lab.environment(options.node), **prompt})
 
 
-def zones_of(lab: Lab) -> Dict[str, List[str]]:
+def zones_of(lab: Lab) -> dict[str, list[str]]:
     """Node -> `NAME STATE` of its zones; a node that is off or frozen tells none."""
     found = {}
     for node, facts in lab.status()["nodes"].items():
@@ -210,7 +210,7 @@ def arguments() -> argparse.ArgumentParser:
     sub = command("kill", kill, "cut a node's power", "sunlab kill n1")
     sub.add_argument("node")
     sub.add_argument("--plug", action="store_true", help="and its controller's, until the node is booted again")
-    texts: Dict[str, str] = {"boot": "switch a node on",
+    texts: dict[str, str] = {"boot": "switch a node on",
                              "thaw": "let a frozen node go on",
                              "freeze": "stop a node as a paused virtual machine is stopped"}
     for name, text in texts.items():
@@ -234,7 +234,7 @@ def arguments() -> argparse.ArgumentParser:
     return parser
 
 
-def main(words: Optional[List[str]] = None) -> int:
+def main(words: Optional[list[str]] = None) -> int:
     options = arguments().parse_args(words)
     try:
         return int(options.does(options))

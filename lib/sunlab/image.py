@@ -18,7 +18,7 @@ import tempfile
 import time
 from pathlib import Path
 from types import ModuleType
-from typing import Callable, Iterator, Optional, Sequence, Tuple
+from typing import Callable, Iterator, Optional, Sequence
 
 from sunlab.holdlwps import add_fork_model
 from sunlab.ips.installation import Installation
@@ -207,7 +207,7 @@ def install_product(image: Path) -> None:
 
 
 @contextlib.contextmanager
-def _build_tools() -> Iterator[Tuple[ModuleType, ModuleType]]:
+def _build_tools() -> Iterator[tuple[ModuleType, ModuleType]]:
     """pkg/layout.py and pkg/wheels.py, which are scripts beside pkg/build and no package."""
     sys.path.insert(0, str(TOOLS))
     try:

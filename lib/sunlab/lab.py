@@ -11,7 +11,7 @@ import threading
 import time
 from pathlib import Path
 from types import TracebackType
-from typing import Any, Dict, List, Mapping, Optional, Sequence, Tuple, Type, Union
+from typing import Any, Mapping, Optional, Sequence, Union
 
 import yaml
 
@@ -96,13 +96,13 @@ class Lab:
     def __enter__(self) -> "Lab":
         return self
 
-    def __exit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
+    def __exit__(self, kind: Optional[type[BaseException]], error: Optional[BaseException],
                  trace: Optional[TracebackType]) -> None:
         self.down()
 
     # ---- what runs in it
 
-    def argv(self, where: str, argv: Sequence[str]) -> List[str]:
+    def argv(self, where: str, argv: Sequence[str]) -> list[str]:
         """The host's command that runs `argv` in a node or as a client. Ending it ends what it runs."""
         if where in self.spec.clients or where in self.spec.nas:
             procs = self.places.client_cgroup(where) / "cgroup.procs"
@@ -132,7 +132,7 @@ class Lab:
         """Start a command; ending it is the caller's."""
         return subprocess.Popen(self.argv(where, argv), env=self.environment(where), **options)
 
-    def environment(self, where: str) -> Dict[str, str]:
+    def environment(self, where: str) -> dict[str, str]:
         return dict(ENVIRONMENT) if where in self.spec.nodes else dict(os.environ)
 
     def path(self, node: str, inside: str) -> Path:
@@ -151,7 +151,7 @@ class Lab:
             raise LabError(f"node {node} is off; `sunlab boot {node}` switches it on")
         return pid
 
-    def init_pids(self) -> Dict[str, int]:
+    def init_pids(self) -> dict[str, int]:
         """Node -> the host's pid of its init, of the nodes that are on."""
         pids = {node: power.pid_of(self.places, node) for node in self.spec.nodes}
         return {node: pid for node, pid in pids.items() if pid}
@@ -274,7 +274,7 @@ class Lab:
     def plug(self, node: str, interface: str) -> None:
         network.unplug(self.places, *self._port(node, interface), False)
 
-    def _port(self, node: str, interface: str) -> Tuple[str, Optional[int]]:
+    def _port(self, node: str, interface: str) -> tuple[str, Optional[int]]:
         if node not in self.spec.nodes:
             raise LabError(f"lab {self.spec.lab} has no node {node!r}")
         known = [f"net{number}" for number in range(len(self.spec.nodes[node].addresses))]
@@ -388,7 +388,7 @@ def take_down(name: str) -> None:
         BASE.rmdir()
 
 
-def labs() -> List[str]:
+def labs() -> list[str]:
     """The names of the labs of this host."""
     return sorted(path.name for path in BASE.glob("*") if (path / "spec").is_file()) if BASE.exists() else []
 

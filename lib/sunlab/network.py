@@ -5,7 +5,7 @@ so that an interface stays up while its frames are lost, as behind a failed swit
 """
 import subprocess
 from pathlib import Path
-from typing import Dict, Iterable, List, Mapping, Optional, Sequence
+from typing import Iterable, Mapping, Optional, Sequence
 
 from sunlab.places import Places
 from sunlab.spec import Spec
@@ -46,7 +46,7 @@ def bmc(node: str) -> str:
     return f"{node}.b"
 
 
-def bmcs(spec: Spec) -> Dict[str, Mapping[str, str]]:
+def bmcs(spec: Spec) -> dict[str, Mapping[str, str]]:
     """Name -> addresses of the nodes' controllers."""
     return {bmc(name): node.bmc.addresses for name, node in spec.nodes.items() if node.bmc}
 
@@ -104,7 +104,7 @@ def batch(netns: str, lines: Iterable[str]) -> None:
 
 def connect(spec: Spec, places: Places, name: str, addresses: Mapping[str, str], netns: str) -> None:
     """A cable from each network in `addresses` to net0, net1, … in the namespace `netns` (its name, or a pid)."""
-    lines: List[str] = []
+    lines: list[str] = []
     for number, network in enumerate(addresses):
         end = cable(name, number)
         lines += [f"link add {end} type veth peer name net{number} netns {netns} address {mac(spec, name, number)}",

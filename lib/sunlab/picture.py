@@ -1,10 +1,10 @@
 """A lab's topology as text: networks and who is on them, nodes with their power, disks and zones. Pure."""
-from typing import Any, List, Mapping
+from typing import Any, Mapping
 
 from sunlab.spec import Spec
 
 
-def draw(spec: Spec, status: Mapping[str, Any], zones: Mapping[str, List[str]]) -> str:
+def draw(spec: Spec, status: Mapping[str, Any], zones: Mapping[str, list[str]]) -> str:
     """`status` is Lab.status()'s; `zones`: node -> `NAME STATE`, of nodes that could be asked."""
     lines = [f"lab {spec.lab}"]
     for network, subnet in spec.networks.items():

@@ -3,7 +3,7 @@ import re
 import subprocess
 import time
 from dataclasses import dataclass
-from typing import Callable, List, Optional
+from typing import Callable, Optional
 from xml.etree import ElementTree
 
 from sunlab.lab import Lab, LabError
@@ -74,10 +74,10 @@ def act(lab: Lab, step: Step) -> Optional[str]:
     return None
 
 
-def carry_out(scenario: Scenario, *, keep: bool, tell: Callable[[Outcome], None]) -> List[Outcome]:
+def carry_out(scenario: Scenario, *, keep: bool, tell: Callable[[Outcome], None]) -> list[Outcome]:
     """All steps until one fails; the lab is taken down at the end unless `keep`."""
     lab: Optional[Lab] = None
-    outcomes: List[Outcome] = []
+    outcomes: list[Outcome] = []
     try:
         for step in scenario.steps:
             if outcomes and (outcomes[-1].wrong or outcomes[-1].skipped):
@@ -105,7 +105,7 @@ def carry_out(scenario: Scenario, *, keep: bool, tell: Callable[[Outcome], None]
             lab.down()
 
 
-def report(scenario: Scenario, outcomes: List[Outcome]) -> str:
+def report(scenario: Scenario, outcomes: list[Outcome]) -> str:
     """JUnit's XML: a test case for each step. Pure."""
     suite = ElementTree.Element("testsuite", name=scenario.name, tests=str(len(outcomes)), errors="0",
                                 failures=str(sum(o.wrong is not None for o in outcomes)),

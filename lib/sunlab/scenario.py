@@ -10,7 +10,7 @@ steps:
 import re
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Dict, List, Mapping, Tuple
+from typing import Any, Mapping
 
 import yaml
 
@@ -19,7 +19,7 @@ from sunlab.spec import Reader, Spec, SpecError, read
 
 ON_NODE = ("kill", "boot", "freeze", "thaw", "wait-booted")
 COMMANDS = ("exec", "expect")
-KEYS: Dict[str, Tuple[str, ...]] = {"exec": ("on", "run", "status", "output"),
+KEYS: dict[str, tuple[str, ...]] = {"exec": ("on", "run", "status", "output"),
                                     "expect": ("on", "run", "status", "output", "within"),
                                     "cut": ("node", "network", "from", "one-way"),
                                     "disk": ("node", "disk", "fault")}
@@ -46,7 +46,7 @@ class Step:
 class Scenario:
     name: str
     lab: Path
-    steps: Tuple[Step, ...]
+    steps: tuple[Step, ...]
 
 
 def load(path: Path) -> Scenario:
@@ -77,7 +77,7 @@ def load(path: Path) -> Scenario:
     return Scenario(path.stem, lab, tuple(steps))
 
 
-def steps_of(reader: Reader, node: Any, spec: Spec) -> List[Step]:
+def steps_of(reader: Reader, node: Any, spec: Spec) -> list[Step]:
     if not isinstance(node, yaml.SequenceNode) or not node.value:
         reader.wrong(node, "expected a list of steps here, each `- KIND: …`")
         return []
@@ -93,7 +93,7 @@ def steps_of(reader: Reader, node: Any, spec: Spec) -> List[Step]:
     return steps
 
 
-def words_of(reader: Reader, kind: str, node: Any, spec: Spec) -> Dict[str, str]:
+def words_of(reader: Reader, kind: str, node: Any, spec: Spec) -> dict[str, str]:
     if kind in ON_NODE:
         known(reader, node, [*spec.nodes, *(spec.nas if kind in ("kill", "boot") else ())], "node")
         return {"node": reader.text(node)}

@@ -12,7 +12,6 @@ import subprocess
 import sys
 import tty
 from pathlib import Path
-from typing import Dict, List, Tuple
 
 from sunlab import linux, network
 from sunlab.places import Places
@@ -47,7 +46,7 @@ def end(places: Places) -> None:
         power.wait_gone(pid)
 
 
-def ends(places: Places, node: str) -> Dict[str, str]:
+def ends(places: Places, node: str) -> dict[str, str]:
     """Port -> the pseudo-terminal, on the host, of a node's end."""
     return {link.name.partition(".")[2]: os.readlink(link) for link in (places.top / "serial").glob(f"{node}.*")}
 
@@ -60,7 +59,7 @@ def cable(node: str, port: str) -> str:
 class Relay:
     def __init__(self, places: Places, spec: Spec) -> None:
         self.places = places
-        self.others: Dict[int, Tuple[int, List[Path]]] = {}     # master -> the other one, and both ends' marks
+        self.others: dict[int, tuple[int, list[Path]]] = {}     # master -> the other one, and both ends' marks
         folder = places.top / "serial"
         folder.mkdir(exist_ok=True)
         for line in spec.serial:

@@ -7,7 +7,7 @@ import json
 import re
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
-from typing import Any, Dict, List, Mapping, Optional, Set, Tuple
+from typing import Any, Mapping, Optional
 
 import yaml
 
@@ -26,7 +26,7 @@ UNITS = {"K": 1 << 10, "M": 1 << 20, "G": 1 << 30}
 class SpecError(Exception):
     """The lab file is wrong; `problems` are lines `FILE:LINE:COLUMN: error: …`."""
 
-    def __init__(self, problems: List[str]) -> None:
+    def __init__(self, problems: list[str]) -> None:
         super().__init__("\n".join(problems))
         self.problems = problems
 
@@ -44,7 +44,7 @@ class NodeSpec:
     name: str
     addresses: Mapping[str, str]            # network -> address/prefix, in the order of the interfaces net0, net1, …
     hostid: int
-    disks: Tuple[str, ...]
+    disks: tuple[str, ...]
     platform: str = "illumos"
     bmc: Optional[BmcSpec] = None
     controllers: Mapping[str, str] = field(default_factory=dict)    # c0 of the lab file -> its name there, c3
@@ -59,7 +59,7 @@ class NodeSpec:
 class NasSpec:
     name: str
     addresses: Mapping[str, str]
-    exports: Tuple[str, ...]                # paths
+    exports: tuple[str, ...]                # paths
 
 
 @dataclass(frozen=True)
@@ -76,17 +76,17 @@ class Spec:
     disks: Mapping[str, int]                # name -> bytes
     nodes: Mapping[str, NodeSpec]
     clients: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
-    files: Tuple[FileSpec, ...] = ()
+    files: tuple[FileSpec, ...] = ()
     switches: Mapping[str, str] = field(default_factory=dict)       # network -> the one on whose switch it is too
-    faulty: Tuple[str, ...] = ()            # disks that can be given faults
+    faulty: tuple[str, ...] = ()            # disks that can be given faults
     nas: Mapping[str, NasSpec] = field(default_factory=dict)
-    serial: Tuple[Mapping[str, str], ...] = ()      # of each line, node -> port at both ends
+    serial: tuple[Mapping[str, str], ...] = ()      # of each line, node -> port at both ends
     arrays: Mapping[str, str] = field(default_factory=dict)         # disk -> the client that serves it by iSCSI
     preinstalled: bool = True               # the nodes have Sundog's package
-    python_packages: Tuple[str, ...] = ()   # distributions for the site-packages of the nodes' Python
+    python_packages: tuple[str, ...] = ()   # distributions for the site-packages of the nodes' Python
 
     @property
-    def hosts(self) -> Dict[str, Mapping[str, str]]:
+    def hosts(self) -> dict[str, Mapping[str, str]]:
         """Whatever has cables -> its addresses; in an order that stays."""
         return {**{name: node.addresses for name, node in self.nodes.items()}, **self.clients,
                 **{name: nas.addresses for name, nas in self.nas.items()}}
@@ -113,18 +113,18 @@ class Reader:
 
     def __init__(self, name: str) -> None:
         self.name = name
-        self.problems: List[str] = []
-        self.taken: Set[Tuple[Any, str]] = set()        # address and subnet
+        self.problems: list[str] = []
+        self.taken: set[tuple[Any, str]] = set()        # address and subnet
 
     def wrong(self, node: Any, text: str) -> None:
         mark = node.start_mark
         self.problems.append(f"{self.name}:{mark.line + 1}:{mark.column + 1}: error: {text}")
 
-    def mapping(self, node: Any, allowed: Optional[Tuple[str, ...]] = None) -> Dict[str, Any]:
+    def mapping(self, node: Any, allowed: Optional[tuple[str, ...]] = None) -> dict[str, Any]:
         if not isinstance(node, yaml.MappingNode):
             self.wrong(node, "expected `key: value` pairs here")
             return {}
-        found: Dict[str, Any] = {}
+        found: dict[str, Any] = {}
         for key, value in node.value:
             if allowed is not None and key.value not in allowed:
                 self.wrong(key, f"unknown key {key.value!r}; allowed here: {', '.join(allowed)}")
@@ -232,19 +232,19 @@ def _spec(reader: Reader, tree: Any, folder: Path) -> Spec:
                 {disk: array for disk, (_, array) in arrays.items()}, preinstalled == "true", python_packages)
 
 
-def _python_packages(reader: Reader, section: Any) -> Tuple[str, ...]:
+def _python_packages(reader: Reader, section: Any) -> tuple[str, ...]:
     if not isinstance(section, yaml.SequenceNode):
         reader.wrong(section, "python-packages is a list, such as [pyodbc]")
         return ()
     return tuple(reader.text(item) for item in section.value)
 
 
-def _serial(reader: Reader, section: Any, nodes: Mapping[str, NodeSpec]) -> Tuple[Dict[str, str], ...]:
+def _serial(reader: Reader, section: Any, nodes: Mapping[str, NodeSpec]) -> tuple[dict[str, str], ...]:
     """The lines; a port is the end of one."""
     if not isinstance(section, yaml.SequenceNode):
         reader.wrong(section, "serial is a list of lines, such as - {n1: a, n2: a}")
         return ()
-    lines: List[Dict[str, str]] = []
+    lines: list[dict[str, str]] = []
     for item in section.value:
         line = {node: reader.text(port) for node, port in reader.mapping(item).items()}
         if len(line) != 2:
@@ -260,12 +260,12 @@ def _serial(reader: Reader, section: Any, nodes: Mapping[str, NodeSpec]) -> Tupl
     return tuple(lines)
 
 
-def _disks(reader: Reader, section: Mapping[str, Any]) -> Tuple[Dict[str, int], Tuple[str, ...],
-                                                               Dict[str, Tuple[Any, str]]]:
+def _disks(reader: Reader, section: Mapping[str, Any]) -> tuple[dict[str, int], tuple[str, ...],
+                                                               dict[str, tuple[Any, str]]]:
     """Each disk's size; those that can be given faults; and of those of an array, where that is named, and its name."""
-    sizes: Dict[str, int] = {}
-    faulty: List[str] = []
-    arrays: Dict[str, Tuple[Any, str]] = {}
+    sizes: dict[str, int] = {}
+    faulty: list[str] = []
+    arrays: dict[str, tuple[Any, str]] = {}
     for key, value in section.items():
         own = reader.mapping(value, ("size", "faults", "array"))
         if "array" in own:
@@ -281,10 +281,10 @@ def _disks(reader: Reader, section: Mapping[str, Any]) -> Tuple[Dict[str, int], 
     return sizes, tuple(faulty), arrays
 
 
-def _networks(reader: Reader, section: Mapping[str, Any]) -> Tuple[Dict[str, str], Dict[str, str]]:
+def _networks(reader: Reader, section: Mapping[str, Any]) -> tuple[dict[str, str], dict[str, str]]:
     """Each network's subnet; and of those that are on another's switch, the other."""
-    subnets: Dict[str, str] = {}
-    switches: Dict[str, str] = {}
+    subnets: dict[str, str] = {}
+    switches: dict[str, str] = {}
     for key, value in section.items():
         own = reader.mapping(value, ("subnet", "switch"))
         if "switch" not in own:
@@ -298,7 +298,7 @@ def _networks(reader: Reader, section: Mapping[str, Any]) -> Tuple[Dict[str, str
     return subnets, switches
 
 
-def _section(reader: Reader, top: Mapping[str, Any], key: str) -> Dict[str, Any]:
+def _section(reader: Reader, top: Mapping[str, Any], key: str) -> dict[str, Any]:
     return reader.mapping(top[key]) if key in top else {}
 
 
@@ -340,7 +340,7 @@ def _bmc(reader: Reader, node: Any, networks: Mapping[str, str]) -> BmcSpec:
 
 
 def _client(reader: Reader, name: str, node: Any, networks: Mapping[str, str],
-            nodes: Mapping[str, NodeSpec]) -> Dict[str, str]:
+            nodes: Mapping[str, NodeSpec]) -> dict[str, str]:
     if not NAME.match(name) or name in nodes:
         reader.wrong(node, f"a client's name is up to 11 of a-z, 0-9 and -, and no node's, not {name!r}")
     return _addresses(reader, reader.mapping(node, ("addresses",)).get("addresses"), networks)
@@ -360,7 +360,7 @@ def _nas(reader: Reader, name: str, node: Any, networks: Mapping[str, str], othe
     return NasSpec(name, _addresses(reader, own.get("addresses"), networks), tuple(path for _, path in exports))
 
 
-def _addresses(reader: Reader, node: Any, networks: Mapping[str, str]) -> Dict[str, str]:
+def _addresses(reader: Reader, node: Any, networks: Mapping[str, str]) -> dict[str, str]:
     found = {}
     for network, value in (reader.mapping(node) if node is not None else {}).items():
         if network not in networks:

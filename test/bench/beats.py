@@ -11,7 +11,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from typing import Any, Callable, Dict, List, Tuple
+from typing import Any, Callable
 
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test"), str(TOP / "test/bench")]
@@ -39,7 +39,7 @@ class Socket:
         self.link = link
         self.own = own
 
-    def sendto(self, datagram: bytes, to: Tuple[str, int]) -> None:
+    def sendto(self, datagram: bytes, to: tuple[str, int]) -> None:
         self.wire.queue.append((self.wire.names[to[0]], self.link, (self.own, to[1]), datagram))
 
 
@@ -51,7 +51,7 @@ class Wire:
         self.now = 100.0
         self.loop = asyncio.new_event_loop()
         self.loop.time = lambda: self.now              # type: ignore[method-assign]
-        self.queue: List[Tuple[str, str, Tuple[str, int], bytes]] = []
+        self.queue: list[tuple[str, str, tuple[str, int], bytes]] = []
         self.names = {address: name for name, spec in cluster.nodes.items() for address in spec.addresses}
         self.cost_s = dict.fromkeys(cluster.nodes, 0.0)
         self.frames = dict.fromkeys(cluster.nodes, 0)
@@ -100,12 +100,12 @@ class Wire:
                     self.frames[name] += 1
                     self.timed(name, self.take_in, name, link, source, datagram)
 
-    def take_in(self, name: str, link: str, source: Tuple[str, int], datagram: bytes) -> None:
+    def take_in(self, name: str, link: str, source: tuple[str, int], datagram: bytes) -> None:
         lan = self.lans[name]
         lan._deliver(lan._receive(link, source, datagram))
 
 
-def measure(count: int, seconds: float) -> Dict[str, Any]:
+def measure(count: int, seconds: float) -> dict[str, Any]:
     with tempfile.TemporaryDirectory() as folder:
         scale.lay_out(Path(folder), count)
         wire = Wire(load(str(Path(folder) / "cluster.yaml"), resource.parameters()))
@@ -114,7 +114,7 @@ def measure(count: int, seconds: float) -> Dict[str, Any]:
     for counts in (wire.cost_s, wire.frames):
         counts.update(dict.fromkeys(counts, 0))
     wire.run(seconds)
-    roles: Dict[str, List[str]] = {"leader": [leader], "vote holder": [], "follower": []}
+    roles: dict[str, list[str]] = {"leader": [leader], "vote holder": [], "follower": []}
     for name, spec in wire.cluster.nodes.items():
         if name != leader:
             roles["vote holder" if spec.votes else "follower"].append(name)

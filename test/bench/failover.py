@@ -11,7 +11,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from typing import Any, Dict, List
+from typing import Any
 
 TOP = Path(__file__).parents[2]
 sys.path.insert(0, str(TOP / "lib"))
@@ -29,14 +29,14 @@ class Bench:
     def __init__(self, lab: Lab, polls: Path) -> None:
         self.lab = lab
         self.polls = polls
-        self.figures: Dict[str, List[float]] = {"power_cut_s": [], "move_s": [], "service_s": [], "resident_mb": []}
+        self.figures: dict[str, list[float]] = {"power_cut_s": [], "move_s": [], "service_s": [], "resident_mb": []}
 
     def owner(self, ask: str) -> str:
         return groups_online(self.lab, ask).get("tcp", "")
 
     def answered_after(self, moment: float) -> float:
         """When the first poll sent after `moment` was answered."""
-        found: List[float] = []
+        found: list[float] = []
 
         def look() -> bool:
             at = answers.first_answer(answers.read(self.polls), "tcp", moment)
@@ -73,7 +73,7 @@ class Bench:
         wait_for("the move", lambda: self.owner(owner) == target, 30)
         self.figures["move_s"].append(self.gap(begin))
 
-    def power_cut(self, owner: str, others: List[str]) -> None:
+    def power_cut(self, owner: str, others: list[str]) -> None:
         cut = time.time()
         self.lab.kill(owner)        # which may answer a poll that is sent before it is dead
         self.figures["power_cut_s"].append(self.answered_after(time.time()) - cut)
@@ -92,7 +92,7 @@ class Bench:
             self.figures["resident_mb"].append(kilobytes / 1024)
 
 
-def summary(figures: Dict[str, List[float]]) -> Dict[str, Any]:
+def summary(figures: dict[str, list[float]]) -> dict[str, Any]:
     return {name: {"median": round(statistics.median(values), 3), "min": round(min(values), 3),
                    "max": round(max(values), 3), "peer": PEER[name]} for name, values in figures.items() if values}
 

@@ -12,7 +12,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from typing import Any, Dict, List
+from typing import Any
 
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
@@ -26,7 +26,7 @@ DAEMONS = {"sundog.daemon.start": "sundogd", "sundog.failfast.main": "failfast",
            "sundog.monitord.main": "monitord", "svc.startd": "svc.startd"}
 
 
-def lay_out(folder: Path, nodes: List[str], timeout: str) -> Path:
+def lay_out(folder: Path, nodes: list[str], timeout: str) -> Path:
     config = ["cluster: idle", "key_file: /etc/sundog/key", f"timing: {{timeout: {timeout}}}", "nodes:"]
     config += [f"  {node}: {{addresses: [10.79.0.{n}, 192.168.79.{n}]}}" for n, node in enumerate(nodes, 1)]
     config += ["links:", "  private: {type: lan, network: 192.168.79.0/24}",
@@ -36,7 +36,7 @@ def lay_out(folder: Path, nodes: List[str], timeout: str) -> Path:
                "      ip: {type: floating-ip, address: 10.79.0.100/24}"]
     (folder / "cluster.yaml").write_text("\n".join(config) + "\n")
     (folder / "key").write_text(base64.b64encode(secrets.token_bytes(32)).decode() + "\n")
-    lab: Dict[str, Any] = {
+    lab: dict[str, Any] = {
         "lab": "idle", "networks": {"public": {"subnet": "10.79.0.0/24"}, "private": {"subnet": "192.168.79.0/24"}},
         "nodes": {node: {"addresses": {"public": f"10.79.0.{n}/24", "private": f"192.168.79.{n}/24"}}
                   for n, node in enumerate(nodes, 1)},
@@ -45,9 +45,9 @@ def lay_out(folder: Path, nodes: List[str], timeout: str) -> Path:
     return folder / "lab.yaml"
 
 
-def processes(lab: Lab, node: str) -> Dict[str, int]:
+def processes(lab: Lab, node: str) -> dict[str, int]:
     """Name of a daemon -> its pid on the host."""
-    found: Dict[str, int] = {}
+    found: dict[str, int] = {}
     pids = sorted(int(pid) for folder, _, _ in os.walk(lab.places.cgroup(node))
                   for pid in Path(folder, "cgroup.procs").read_text().split())
     for pid in pids:
@@ -62,7 +62,7 @@ def processes(lab: Lab, node: str) -> Dict[str, int]:
     return found
 
 
-def measure(lab: Lab, nodes: List[str], seconds: float) -> List[Dict[str, Any]]:
+def measure(lab: Lab, nodes: list[str], seconds: float) -> list[dict[str, Any]]:
     pids = {node: processes(lab, node) for node in nodes}
     began = time.monotonic()
     before = {pid: cpu_s(pid) for daemons in pids.values() for pid in daemons.values()}

@@ -11,7 +11,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from typing import Any, Dict
+from typing import Any
 
 TOP = Path(__file__).parents[2]
 sys.path.insert(0, str(TOP / "lib"))
@@ -28,7 +28,7 @@ SERVICE = """<service name='site/s{number}' type='service' version='1'><create_d
 <exec_method type='method' name='stop' exec=':kill' timeout_seconds='60'/></service>"""
 
 
-def plan(nodes: int, instances: int, folder: Path) -> Dict[str, Any]:
+def plan(nodes: int, instances: int, folder: Path) -> dict[str, Any]:
     services = "".join(SERVICE.format(number=number) for number in range(instances))
     manifest = folder / "scale.xml"
     manifest.write_text(f"{DOCTYPE}<service_bundle type='manifest' name='scale'>{services}</service_bundle>")
@@ -61,7 +61,7 @@ def resident_mb(lab: Lab) -> float:
     return total / 1024
 
 
-def measure(nodes: int, instances: int, idle_s: float) -> Dict[str, float]:
+def measure(nodes: int, instances: int, idle_s: float) -> dict[str, float]:
     with tempfile.TemporaryDirectory() as folder:
         began = time.monotonic()
         with Lab.up(plan(nodes, instances, Path(folder))) as lab:

@@ -13,7 +13,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from typing import Any, Dict, List
+from typing import Any
 
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(Path(__file__).parent)]
@@ -27,7 +27,7 @@ from sunlab.measure.cost import children_cpu_s, cpu_s, memory_mb, resident_mb  #
 PASSWORD = "s3cret"
 
 
-def lay_out(folder: Path, nodes: List[str], timeout: str) -> Path:
+def lay_out(folder: Path, nodes: list[str], timeout: str) -> Path:
     """The cluster of idle.py, each node with a controller that watches it."""
     file = idle.lay_out(folder, nodes, timeout)
     lab = json.loads(file.read_text())
@@ -45,7 +45,7 @@ def lay_out(folder: Path, nodes: List[str], timeout: str) -> Path:
     return file
 
 
-def owner(lab: Lab, nodes: List[str]) -> str:
+def owner(lab: Lab, nodes: list[str]) -> str:
     """The node that has the group online, by any that answers."""
     for node in nodes:
         try:
@@ -57,7 +57,7 @@ def owner(lab: Lab, nodes: List[str]) -> str:
     return ""
 
 
-def cost(lab: Lab, node: str, seconds: float) -> Dict[str, Any]:
+def cost(lab: Lab, node: str, seconds: float) -> dict[str, Any]:
     pids = idle.processes(lab, node)
     before = {name: cpu_s(pid) for name, pid in pids.items()}
     strokes = children_cpu_s(pids["failfast"])
@@ -70,7 +70,7 @@ def cost(lab: Lab, node: str, seconds: float) -> Dict[str, Any]:
     return rows
 
 
-def stop_and_wait(lab: Lab, nodes: List[str]) -> float:
+def stop_and_wait(lab: Lab, nodes: list[str]) -> float:
     """Seconds from SIGSTOP of the owner's daemon to the end of its host."""
     node = owner(lab, nodes)
     init = lab.init_pids()[node]

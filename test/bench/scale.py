@@ -16,7 +16,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from typing import Any, Callable, Dict, List, Optional, Set, Tuple
+from typing import Any, Callable, Optional
 
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
@@ -61,7 +61,7 @@ def lay_out(folder: Path, count: int) -> Path:
                    f"      ip: {{type: floating-ip, address: 10.83.0.{101 + number}/24}}"]
     (folder / "cluster.yaml").write_text("\n".join(config) + "\n")
     write_key(folder)
-    lab: Dict[str, Any] = {
+    lab: dict[str, Any] = {
         "lab": f"sc{os.getpid() % 10_000_000}", "disks": {"c0t1d0s0": {"size": "8M"}} if count == 2 else {},
         "networks": {"public": {"subnet": "10.83.0.0/24"}, "private": {"subnet": "192.168.83.0/24"}},
         "nodes": {name: {"addresses": {"public": f"10.83.0.{n}/24", "private": f"192.168.83.{n}/24"}}
@@ -76,7 +76,7 @@ def pid_of_daemon(lab: Lab, node: str) -> int:
     return pids(lab, node, "sundog.daemon.start")[0]
 
 
-def ask(lab: Lab, node: str) -> Dict[str, Any]:
+def ask(lab: Lab, node: str) -> dict[str, Any]:
     """The daemon's status, by its control socket as it is seen from outside: no program is started for it.
 
     Empty while the daemon does not answer.
@@ -119,11 +119,11 @@ class Record:
         self._seen = stamp
 
 
-def are_out(ledger: Ledger, dead: Set[str]) -> bool:
+def are_out(ledger: Ledger, dead: set[str]) -> bool:
     return all(not ledger.members[node].joined for node in dead if node in ledger.members)
 
 
-def is_settled(ledger: Ledger, alive: Set[str], dead: Set[str]) -> bool:
+def is_settled(ledger: Ledger, alive: set[str], dead: set[str]) -> bool:
     return are_out(ledger, dead) and all(entry.state == "online" and entry.owner in alive
                                          for entry in ledger.groups.values())
 
@@ -135,8 +135,8 @@ class Scale:
         self.voters = set(self.nodes[:voters(len(self.nodes))])
         self.records = {node: Record(lab.path(node, "/var/sundog/ledger")) for node in self.nodes}
 
-    def until_settled(self, alive: Set[str], dead: Set[str],
-                      within_s: float = _SETTLES_WITHIN_S) -> Tuple[float, float]:
+    def until_settled(self, alive: set[str], dead: set[str],
+                      within_s: float = _SETTLES_WITHIN_S) -> tuple[float, float]:
         """Wait until every survivor's record is as it should be; when the last of them showed the dead out, and the
         groups online too.
         """
@@ -170,7 +170,7 @@ class Scale:
         self.until_settled(set(self.nodes), set(), _STARTS_WITHIN_S)
 
     def leader(self) -> str:
-        found: List[str] = []
+        found: list[str] = []
 
         def look() -> bool:
             on = [node for node in sorted(self.voters) if node in self.lab.init_pids()]
@@ -183,7 +183,7 @@ class Scale:
     def role(self, node: str, leader: str) -> str:
         return "leader" if node == leader else "vote holder" if node in self.voters else "follower"
 
-    def idle(self, seconds: float) -> Dict[str, Any]:
+    def idle(self, seconds: float) -> dict[str, Any]:
         """What each role costs with nothing to do."""
         time.sleep(5)                   # what the start brings about is over
         leader = self.leader()
@@ -195,7 +195,7 @@ class Scale:
         took = time.monotonic() - began
         used = {node: 100 * (cpu_s(pid) - before[node]) / took for node, pid in pids.items()}
         later = {node: ask(self.lab, node)["counters"] for node in self.nodes}
-        rows: Dict[str, Dict[str, List[float]]] = {}
+        rows: dict[str, dict[str, list[float]]] = {}
         for node in self.nodes:
             row = rows.setdefault(self.role(node, leader), {"cpu_percent": [], "resident_mb": [], "received_per_s": [],
                                                             "sent_per_s": []})
@@ -206,7 +206,7 @@ class Scale:
         return {role: {name: {"median": round(statistics.median(values), 2), "max": round(max(values), 2)}
                        for name, values in row.items()} for role, row in rows.items()}
 
-    def death(self, dead: List[str]) -> Tuple[float, float]:
+    def death(self, dead: list[str]) -> tuple[float, float]:
         """Cut the power of these nodes; seconds until membership, and all, is settled. Then they come back."""
         alive = set(self.nodes) - set(dead)
         for node in dead:
@@ -220,7 +220,7 @@ class Scale:
         self.until_back(dead)
         return out_at - cut, settled_at - cut
 
-    def until_back(self, nodes: List[str]) -> None:
+    def until_back(self, nodes: list[str]) -> None:
         witness = self.leader()
 
         def joined() -> bool:
@@ -230,7 +230,7 @@ class Scale:
         wait_for("the dead are back", joined, 60)
         time.sleep(2 * TIMEOUT_S)
 
-    def followers(self, count: int) -> List[str]:
+    def followers(self, count: int) -> list[str]:
         """Nodes to die together: owners if there are enough, not the leader, and never a majority of the votes."""
         leader = self.leader()
         owners = {entry.owner for entry in self.records[leader].ledger.groups.values()}
@@ -244,14 +244,14 @@ class Scale:
         return (others[:count - len(votes)] + votes)[:count]
 
 
-def measure(count: int, seconds: float, rounds: int) -> Dict[str, Any]:
+def measure(count: int, seconds: float, rounds: int) -> dict[str, Any]:
     folder = Path(tempfile.mkdtemp(prefix="sundog-scale-"))
     try:
         began = time.monotonic()
         with Lab.up(lay_out(folder, count)) as lab:
             scale = Scale(lab)
             scale.start()
-            found: Dict[str, Any] = {"nodes": count, "votes": voters(count), "online_s": time.monotonic() - began,
+            found: dict[str, Any] = {"nodes": count, "votes": voters(count), "online_s": time.monotonic() - began,
                                      "roles": scale.idle(seconds), "membership_beyond_s": {},
                                      "settled_beyond_s": {}}
             kinds = ["follower", "leader"] + (["five"] if count >= 8 else [])
@@ -267,7 +267,7 @@ def measure(count: int, seconds: float, rounds: int) -> Dict[str, Any]:
         shutil.rmtree(folder)
 
 
-def _virtual_death(world: World, dead: List[str]) -> Tuple[float, float]:
+def _virtual_death(world: World, dead: list[str]) -> tuple[float, float]:
     """As Scale.death, beyond L and rounded; the dead stay off."""
     cut = world.now
     for name in dead:
@@ -284,14 +284,14 @@ def _virtual_death(world: World, dead: List[str]) -> Tuple[float, float]:
     return round(membership, 3), round(world.now - cut - TIMEOUT_S, 3)
 
 
-def simulate(count: int) -> Dict[str, Any]:
+def simulate(count: int) -> dict[str, Any]:
     """The same deaths under the simulator's virtual time, and the real time that a step of the core takes."""
     names = tuple(f"n{number}" for number in range(1, count + 1))
     world = World(seed=64, timeout_s=TIMEOUT_S).nodes(*names[:7]).nodes(*names[7:], votes=0)
     for name in names:
         world.group(f"g-{name}", on=name, pool=False)
     world.settle(120).run(10)
-    found: Dict[str, Any] = {"nodes": count, "votes": 7, "membership_beyond_s": {}, "settled_beyond_s": {}}
+    found: dict[str, Any] = {"nodes": count, "votes": 7, "membership_beyond_s": {}, "settled_beyond_s": {}}
     leader = world.leader()
     assert leader is not None
     for kind, dead in (("follower", [names[-1]]), ("five", list(names[-6:-1])), ("leader", [leader])):
@@ -306,7 +306,7 @@ def simulate(count: int) -> Dict[str, Any]:
     return found
 
 
-def misses(found: Dict[str, Any]) -> List[str]:
+def misses(found: dict[str, Any]) -> list[str]:
     """The bounds of the design that these figures break."""
     count = found["nodes"]
     wrong = []
@@ -324,7 +324,7 @@ def misses(found: Dict[str, Any]) -> List[str]:
     return wrong
 
 
-def table(results: List[Dict[str, Any]]) -> List[str]:
+def table(results: list[dict[str, Any]]) -> list[str]:
     """The figures as rows of markdown."""
     lines = ["| nodes | role | CPU, % of a core | resident, MB | frames received, a second | sent |",
              "| --- | --- | --- | --- | --- | --- |"]

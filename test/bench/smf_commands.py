@@ -10,7 +10,6 @@ import statistics
 import sys
 import time
 from pathlib import Path
-from typing import Dict, List
 
 TOP = Path(__file__).parents[2]
 sys.path.insert(0, str(TOP / "lib"))
@@ -31,7 +30,7 @@ for _ in range(int(sys.argv[1])):
 """
 
 
-def measure(lab: Lab, command: str, rounds: int) -> List[float]:
+def measure(lab: Lab, command: str, rounds: int) -> list[float]:
     name, *rest = command.split()
     path = f"/usr/sbin/{name}" if name == "svcadm" else f"/usr/bin/{name}"
     said = lab.exec("n1", ["/usr/bin/python3", "-IS", "-c", TIMER, str(rounds), path, *rest]).stdout
@@ -53,12 +52,12 @@ def main() -> int:
     parser.add_argument("--rounds", type=int, default=20)
     parser.add_argument("--json", metavar="FILE")
     options = parser.parse_args()
-    found: Dict[str, Dict[str, float]] = {}
+    found: dict[str, dict[str, float]] = {}
     with Lab.up({"lab": f"smf{os.getpid() % 10000}", "networks": {"public": {"subnet": "10.88.0.0/24"}},
                  "nodes": {"n1": {"addresses": {"public": "10.88.0.1/24"}}}}) as lab:
         lab.wait_booted("n1", 60)
 
-        def note(label: str, times: List[float]) -> None:
+        def note(label: str, times: list[float]) -> None:
             found[label] = {"median_ms": statistics.median(times), "min_ms": min(times), "max_ms": max(times)}
             median = statistics.median(times)
             print(f"{label:<68} median {median:8.1f} ms  min {min(times):8.1f}  max {max(times):8.1f}", flush=True)

@@ -11,7 +11,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from typing import Callable, Dict, List
+from typing import Callable
 
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
@@ -28,7 +28,7 @@ FIGURES = {"stop": "sundog cluster stop", "start": "sundog cluster start", "firs
 class Bench(Site):
     def __init__(self, lab: Lab) -> None:
         super().__init__(lab, NODES)
-        self.figures: Dict[str, List[float]] = {name: [] for name in FIGURES}
+        self.figures: dict[str, list[float]] = {name: [] for name in FIGURES}
 
     def take(self, figure: str, work: Callable[[], object]) -> None:
         begin = time.monotonic()

@@ -11,7 +11,7 @@ import tempfile
 import time
 from datetime import datetime
 from pathlib import Path
-from typing import Callable, Dict, List, Mapping, NamedTuple, Optional
+from typing import Callable, Mapping, NamedTuple, Optional
 
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
@@ -87,7 +87,7 @@ def wait(what: str, found: Callable[[], Optional[float]]) -> float:
         time.sleep(EACH_S)
 
 
-def once(site: Watched, name: str) -> Dict[str, float]:
+def once(site: Watched, name: str) -> dict[str, float]:
     """Seconds from the cause."""
     case = CASES[name]
     here, other = site.places(case.group)
@@ -98,7 +98,7 @@ def once(site: Watched, name: str) -> Dict[str, float]:
     case.cause(site, here)
     # To fill a pool, or to shut a zone down, takes its own time.
     begun = time.time()
-    figures: Dict[str, float] = {}
+    figures: dict[str, float] = {}
     if not case.serves:
         number = iter(range(1, 1 << 30))
 
@@ -128,8 +128,8 @@ def build(folder: Path, wanted: Mapping[str, Mapping[str, str]], pools: Mapping[
         raise
 
 
-def times(names: List[str], rounds: int) -> None:
-    figures: Dict[str, Dict[str, List[float]]] = {name: {"noticed": [], "serves": []} for name in names}
+def times(names: list[str], rounds: int) -> None:
+    figures: dict[str, dict[str, list[float]]] = {name: {"noticed": [], "serves": []} for name in names}
     with tempfile.TemporaryDirectory(prefix="sundog-bench-") as place:
         site = build(Path(place), groups(NET), {"shop": "c0t1d0s0", "files": "c0t2d0s0"}, "web1")
         with site.lab:
@@ -167,7 +167,7 @@ def busy(seconds: int) -> None:
             load = site.lab.popen(here, [
                 f"{POSTGRES}/pgbench", "-h", "/tmp", "-U", "postgres", "-n", "-c", "32", "-j", "2", "-f", "/tmp/sum",
                 "-T", str(seconds), "postgres"], stdout=-1)
-            looks: Dict[str, int] = {}
+            looks: dict[str, int] = {}
             until = time.monotonic() + seconds
             while time.monotonic() < until:
                 state = site.watch("db", "server").get("state", "no answer")

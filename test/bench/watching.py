@@ -12,7 +12,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from typing import Any, Dict, List
+from typing import Any
 
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test"), str(Path(__file__).parent)]
@@ -65,7 +65,7 @@ def lay_out(folder: Path, count: int, timeout: str) -> Path:
     return file
 
 
-def monitors(lab: Lab) -> List[int]:
+def monitors(lab: Lab) -> list[int]:
     """The pids of monitord's own processes and its spawner, as the host knows them."""
     pids = [int(pid) for folder, _, _ in os.walk(lab.places.cgroup("n1"))
             for pid in Path(folder, "cgroup.procs").read_text().split()]
@@ -80,11 +80,11 @@ def longest_pause_s(lab: Lab, seconds: float) -> float:
     return float(listening.stdout)
 
 
-def seen(lab: Lab) -> List[str]:
+def seen(lab: Lab) -> list[str]:
     return [row["state"] for group in status(lab, "n1").get("groups", {}).values() for row in group["watch"].values()]
 
 
-def measure(lab: Lab, seconds: float) -> Dict[str, Any]:
+def measure(lab: Lab, seconds: float) -> dict[str, Any]:
     pids = monitors(lab)
     own = sum(map(cpu_s, pids))
     others = sum(map(children_cpu_s, pids))

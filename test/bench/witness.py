@@ -14,7 +14,6 @@ import tempfile
 import threading
 import time
 from pathlib import Path
-from typing import Dict, List
 
 TOP = Path(__file__).parents[2]
 sys.path.insert(0, str(TOP / "lib"))
@@ -58,9 +57,9 @@ def beat(port: int, cluster: str, name: str, until: float, writes: bool) -> None
     node.close()
 
 
-def measured(port: int, pid: int, clusters: int, seconds: float) -> Dict[str, float]:
+def measured(port: int, pid: int, clusters: int, seconds: float) -> dict[str, float]:
     until = time.monotonic() + seconds
-    nodes: List[threading.Thread] = [
+    nodes: list[threading.Thread] = [
         threading.Thread(target=beat, args=(port, f"c{number}", name, until, name == "n1"))
         for number in range(clusters) for name in ("n1", "n2")]
     before = cpu_s(pid)

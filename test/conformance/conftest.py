@@ -5,7 +5,7 @@ import os
 from contextlib import ExitStack, closing
 from pathlib import Path
 from types import ModuleType
-from typing import Any, Callable, Dict, Iterator, List, Set
+from typing import Any, Callable, Iterator
 
 import pytest
 
@@ -32,9 +32,9 @@ class Hosts:
 
     def __init__(self, local: bool) -> None:
         self.local = local
-        self.made: Dict[str, Target] = {}
-        self.ends: Dict[str, ExitStack] = {}
-        self.used: Set[str] = set()
+        self.made: dict[str, Target] = {}
+        self.ends: dict[str, ExitStack] = {}
+        self.used: set[str] = set()
 
     def __call__(self, platform: str) -> Target:
         if platform not in self.made:
@@ -94,7 +94,7 @@ def lone_zfs(host: Target) -> Target:
 @pytest.fixture
 def service(host: Target) -> Iterator[Callable[..., str]]:
     """Makes services that are deleted after the case: service(body) -> its short name."""
-    made: List[str] = []
+    made: list[str] = []
 
     def make(body: str, name: str = "") -> str:
         name = name or f"t{os.getpid()}-{next(NUMBERS)}"
@@ -129,7 +129,7 @@ def zones_dataset(hosts: Callable[[str], Target], request: pytest.FixtureRequest
 
 @pytest.fixture(scope="session")
 def installed(hosts: Callable[[str], Target], zones_dataset: None) -> Iterator[Callable[[Target], Zone]]:
-    made: Dict[str, Zone] = {}
+    made: dict[str, Zone] = {}
 
     def zone(host: Target) -> Zone:
         if os.environ.get("CONF_NO_ZONE"):
@@ -164,13 +164,13 @@ def zone_name(host: Target, zones_dataset: None) -> Iterator[str]:
     host.run(f"zonecfg -z {found} delete -F")
 
 
-def pytest_collection_modifyitems(items: List[Any]) -> None:
+def pytest_collection_modifyitems(items: list[Any]) -> None:
     name_all([item for item in items if HERE in item.path.parents])
 
 
-def name_all(items: List[Any]) -> None:
+def name_all(items: list[Any]) -> None:
     """Every case has a row of its own. Raises UsageError."""
-    taken: Dict[str, str] = {}
+    taken: dict[str, str] = {}
     for item in items:
         marker = item.get_closest_marker("row")
         case = f"{item.path.name}::{item.originalname}"

@@ -21,7 +21,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from functools import partial
 from pathlib import Path
-from typing import Any, Callable, Dict, List, Optional, Set, Tuple
+from typing import Any, Callable, Optional
 
 TOP = Path(__file__).parents[2]
 sys.path[:0] = [str(TOP / "lib"), str(TOP / "test")]
@@ -57,18 +57,18 @@ _DISK_FAULTS = ("hang", "slow 100")
 class Report:
     seed: int
     minutes: float = 0.0
-    faults: Dict[str, int] = field(default_factory=dict)
+    faults: dict[str, int] = field(default_factory=dict)
     storms: int = 0
-    calm_s: List[float] = field(default_factory=list)       # of each calm: from healed to all groups online
+    calm_s: list[float] = field(default_factory=list)       # of each calm: from healed to all groups online
     looks: int = 0
     activations: int = 0
-    doubles: List[Dict[str, Any]] = field(default_factory=list)
-    thawed: List[Dict[str, Any]] = field(default_factory=list)
+    doubles: list[dict[str, Any]] = field(default_factory=list)
+    thawed: list[dict[str, Any]] = field(default_factory=list)
     acknowledged: int = 0
-    lost: Dict[str, List[int]] = field(default_factory=dict)
-    violations: List[str] = field(default_factory=list)
+    lost: dict[str, list[int]] = field(default_factory=dict)
+    violations: list[str] = field(default_factory=list)
 
-    def lines(self) -> List[str]:
+    def lines(self) -> list[str]:
         faults = ", ".join(f"{count} {name}" for name, count in sorted(self.faults.items()))
         slowest = max((one["lasted_s"] for one in self.thawed), default=0.0)
         return [f"seed {self.seed}, {self.minutes:.1f} minutes, {self.storms} storms: {faults}",
@@ -82,13 +82,13 @@ class Report:
 class Storm:
     """One fault after the other, each undone at a random time; `say` gets every one."""
 
-    def __init__(self, lab: Lab, dice: random.Random, say: Callable[[str], None], count: Dict[str, int]) -> None:
+    def __init__(self, lab: Lab, dice: random.Random, say: Callable[[str], None], count: dict[str, int]) -> None:
         self.lab = lab
         self.dice = dice
         self.say = say
         self.count = count
-        self.due: List[Tuple[float, str, Callable[[], None]]] = []
-        self.busy: Set[str] = set()     # nodes that are off or frozen
+        self.due: list[tuple[float, str, Callable[[], None]]] = []
+        self.busy: set[str] = set()     # nodes that are off or frozen
 
     def blow(self, seconds: float) -> None:
         """The first storm of a run begins with one fault of every kind, however long that takes."""
@@ -108,7 +108,7 @@ class Storm:
                 time.sleep(0.02)
         self.undo(float("inf"))
 
-    def every_kind(self) -> List[Callable[[], None]]:
+    def every_kind(self) -> list[Callable[[], None]]:
         kinds = [self.kill, self.freeze, *(partial(self.cut, *kind) for kind in _CUTS),
                  *(partial(self.disk, fault) for fault in _DISK_FAULTS),
                  *(partial(self.daemon, name) for name in DAEMONS)]
@@ -195,7 +195,7 @@ class Chaos:
         self.storm_s = storm_s
         self.dice = random.Random(seed)
         self.report = Report(seed)
-        self.events: List[Tuple[float, str, str]] = []
+        self.events: list[tuple[float, str, str]] = []
         self.polls = folder / "polls"
         self.watched = folder / "watch"
 
@@ -259,14 +259,14 @@ class Chaos:
                 except (LabError, RuntimeError) as problem:     # a busy machine has not cleared up its last life yet
                     self.say(f"{node} does not boot yet: {problem}")
 
-    def states(self) -> Dict[str, Any]:
+    def states(self) -> dict[str, Any]:
         for node in NODES:
             groups = self.seen(node).get("groups", {})
             if groups:
                 return {name: (one["state"], one["owner"], one["why"]) for name, one in groups.items()}
         return {}
 
-    def seen(self, node: str) -> Dict[str, Any]:
+    def seen(self, node: str) -> dict[str, Any]:
         return Site(self.lab, NODES).status(node)
 
     def all_online(self) -> bool:
@@ -287,7 +287,7 @@ class Chaos:
                     if self.try_exec(node, ["sundog", "group", "clear", name]):
                         break
 
-    def try_exec(self, node: str, argv: List[str]) -> bool:
+    def try_exec(self, node: str, argv: list[str]) -> bool:
         try:
             return self.lab.exec(node, argv, check=False, timeout=30).returncode == 0
         except (LabError, subprocess.TimeoutExpired):

@@ -5,7 +5,7 @@ import os
 import signal
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Dict, FrozenSet, List
+from typing import Any
 
 from lab.site import Site
 from sunlab.demo import shop
@@ -29,7 +29,7 @@ class Kind:
     port: int = 0
 
     @property
-    def signs(self) -> FrozenSet[str]:
+    def signs(self) -> frozenset[str]:
         return frozenset(sign for sign in (self.address, self.mount, f"port {self.port}" if self.port else "") if sign)
 
 
@@ -78,10 +78,10 @@ def lay_out(folder: Path) -> Path:
     """The files of the lab, named after this process; returns the lab file."""
     (folder / "cluster.yaml").write_text(_CLUSTER.format(net=NET, timeout=TIMEOUT_S))
     shop.write_key(folder)
-    disks: Dict[str, Any] = {disk: {"size": "96M"} for pair in shop.POOLS.values() for disk in pair}
+    disks: dict[str, Any] = {disk: {"size": "96M"} for pair in shop.POOLS.values() for disk in pair}
     for disk in FAULTY:
         disks[disk]["faults"] = True
-    lab: Dict[str, Any] = {
+    lab: dict[str, Any] = {
         "lab": f"chaos{os.getpid() % 100000}", "disks": disks,
         "networks": {"public": {"subnet": f"10.{NET}.0.0/24"}, "private": {"subnet": f"192.168.{NET}.0/24"}},
         "nodes": {node: {"addresses": {"public": f"10.{NET}.0.{n}/24", "private": f"192.168.{NET}.{n}/24"}}
@@ -110,13 +110,13 @@ def begin(lab: Lab) -> None:
         raise shop.DemoFailed(f"no process is found of {', '.join(unseen)}")
 
 
-def owners(lab: Lab, ask: str) -> Dict[str, str]:
+def owners(lab: Lab, ask: str) -> dict[str, str]:
     """Group -> owner, of those that are online."""
     groups = Site(lab, NODES).status(ask).get("groups", {})
     return {name: group["owner"] for name, group in groups.items() if group["state"] == "online"}
 
 
-def journal(lab: Lab, node: str) -> List[Dict[str, Any]]:
+def journal(lab: Lab, node: str) -> list[dict[str, Any]]:
     """What the node's daemons have written down, read from outside; also of a node that is off."""
     entries = []
     for name in ("journal.1", "journal"):
@@ -130,7 +130,7 @@ def journal(lab: Lab, node: str) -> List[Dict[str, Any]]:
     return entries
 
 
-def pids(lab: Lab, node: str, word: str) -> List[int]:
+def pids(lab: Lab, node: str, word: str) -> list[int]:
     """The host's pids of the node's processes that have `word` in their command line."""
     found = []
     for folder, _, _ in os.walk(lab.places.cgroup(node)):

@@ -19,7 +19,7 @@ import struct
 import sys
 import time
 from pathlib import Path
-from typing import IO, Dict, FrozenSet, List, Optional, Set, Tuple
+from typing import IO, Optional
 
 from lab.chaos_site import GROUPS, NODES
 from sunlab import cgroups, linux, power
@@ -38,10 +38,10 @@ _WHO_LISTENS = struct.pack("=IHHIIBBxxI48x", 72, _SOCK_DIAG_BY_FAMILY, _NLM_F_RE
 _PORT_AT = 20                           # in an answer: after nlmsghdr, and four bytes of inet_diag_msg
 WATCHED = frozenset(sign for group in GROUPS for sign in group.signs)
 
-Held = Dict[str, FrozenSet[str]]        # node -> groups
+Held = dict[str, frozenset[str]]        # node -> groups
 
 
-def ports(pid: int) -> List[int]:
+def ports(pid: int) -> list[int]:
     """Those that listen in the network of this process. To read net/tcp is to walk all connections of the machine."""
     with linux.in_network(f"/proc/{pid}/ns/net"):
         kernel = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, _NETLINK_SOCK_DIAG)
@@ -60,7 +60,7 @@ def ports(pid: int) -> List[int]:
                 answers = answers[length:]
 
 
-def signs_of(pid: int) -> FrozenSet[str]:
+def signs_of(pid: int) -> frozenset[str]:
     """What the node of this init has of all that is watched; nothing when it is not running."""
     try:
         mounts = Path(f"/proc/{pid}/mounts").read_text()
@@ -72,7 +72,7 @@ def signs_of(pid: int) -> FrozenSet[str]:
     return WATCHED & (found | {f"port {port}" for port in listening})
 
 
-def held(signs: FrozenSet[str]) -> FrozenSet[str]:
+def held(signs: frozenset[str]) -> frozenset[str]:
     return frozenset(group.name for group in GROUPS if signs & group.signs)
 
 
@@ -80,10 +80,10 @@ class Watch:
     def __init__(self, places: Places, out: IO[str]) -> None:
         self.places = places
         self.out = out
-        self.last: Dict[str, Tuple[FrozenSet[str], str]] = {}
-        self.beside: Set[Tuple[str, str]] = set()                   # (frozen node, group) while another holds it
-        self.thawed: Dict[Tuple[str, str], float] = {}              # the same, since its thaw
-        self.double: Set[str] = set()
+        self.last: dict[str, tuple[frozenset[str], str]] = {}
+        self.beside: set[tuple[str, str]] = set()                   # (frozen node, group) while another holds it
+        self.thawed: dict[tuple[str, str], float] = {}              # the same, since its thaw
+        self.double: set[str] = set()
         self.looks = 0
         self.stopping = False
 
@@ -91,7 +91,7 @@ class Watch:
         self.out.write(json.dumps({"at": time.time(), "what": what, **facts}) + "\n")
         self.out.flush()
 
-    def see(self, node: str) -> Tuple[FrozenSet[str], str]:
+    def see(self, node: str) -> tuple[frozenset[str], str]:
         """Its signs, and whether it is on, frozen or off."""
         pid = power.pid_of(self.places, node)
         if not pid:
@@ -113,7 +113,7 @@ class Watch:
         self.last = seen
         self.looks += 1
 
-    def judge(self, group: str, nodes: List[str], powers: Dict[str, str]) -> None:
+    def judge(self, group: str, nodes: list[str], powers: dict[str, str]) -> None:
         frozen = [node for node in nodes if powers[node] == "frozen"]
         if len(nodes) > 1:
             self.beside |= {(node, group) for node in frozen}
@@ -135,7 +135,7 @@ class Watch:
         else:
             self.double.discard(group)
 
-    def still(self, group: str, nodes: List[str]) -> bool:
+    def still(self, group: str, nodes: list[str]) -> bool:
         """One look is not one instant: do those that were seen first still hold it after the last was seen?"""
         return all(group in held(signs) and power_is == "on" for signs, power_is in map(self.see, nodes))
 
@@ -151,7 +151,7 @@ class Watch:
         self.stopping = True
 
 
-def main(arguments: Optional[List[str]] = None) -> None:
+def main(arguments: Optional[list[str]] = None) -> None:
     lab, out = arguments or sys.argv[1:]
     os.nice(-10)                        # what it watches must not keep it from looking
     with open(out, "w", encoding="utf-8") as file:

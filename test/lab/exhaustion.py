@@ -3,7 +3,7 @@ import os
 import time
 from contextlib import suppress
 from pathlib import Path
-from typing import Iterable, List, Optional
+from typing import Iterable, Optional
 
 import pytest
 
@@ -21,9 +21,9 @@ def hierarchy(controller: str) -> Path:
     pytest.skip(f"this machine has no {controller} controller of cgroups version 1")
 
 
-def processes(lab: Lab, node: str) -> List[int]:
+def processes(lab: Lab, node: str) -> list[int]:
     """Pids on this machine of everything in the node."""
-    pids: List[int] = []
+    pids: list[int] = []
     for folder, _, _ in os.walk(lab.places.cgroup(node)):
         with suppress(OSError):         # the contract has ended meanwhile
             pids += map(int, Path(folder, "cgroup.procs").read_text().split())

@@ -4,7 +4,7 @@ A failed test takes all shared fixtures with it, so the next test gets a new lab
 `spoils_lab`. Any other test may leave faults behind: `undo_faults` runs before the next one.
 """
 import contextlib
-from typing import Generator, List
+from typing import Generator
 
 import pytest
 
@@ -61,7 +61,7 @@ def undo_faults(lab: Lab) -> None:
         lab.wait_booted(name, BOOT_S)
 
 
-def pulled_cables(lab: Lab, node: str) -> List[str]:
+def pulled_cables(lab: Lab, node: str) -> list[str]:
     """As `Lab.plug` names them."""
     ends = {f"net{number}": network.cable(node, number) for number in range(len(lab.spec.nodes[node].addresses))}
     ends.update({f"term/{line[node]}": serial.cable(node, line[node]) for line in lab.spec.serial if node in line})

@@ -6,7 +6,7 @@ import contextlib
 import json
 import time
 from pathlib import Path
-from typing import Any, Callable, Dict, List, Optional, Type, TypeVar
+from typing import Any, Callable, Optional, TypeVar
 
 import pytest
 
@@ -33,17 +33,17 @@ class Asked(Site):
         """`said` and `was_reset` count from now."""
         self.began_at, self.inits = time.monotonic(), self.lab.init_pids()
 
-    def answer(self, node: str, op: str, **words: str) -> Dict[str, Any]:
+    def answer(self, node: str, op: str, **words: str) -> dict[str, Any]:
         """Nothing while the node does not answer."""
         try:
             return dict(self.control(node).ask(op=op, **words)[op])
         except (LabError, SundogError):
             return {}
 
-    def quorum(self, node: str) -> Dict[str, Any]:
+    def quorum(self, node: str) -> dict[str, Any]:
         return self.answer(node, "quorum")
 
-    def holder(self, node: str, name: str) -> Dict[str, Any]:
+    def holder(self, node: str, name: str) -> dict[str, Any]:
         return dict(self.quorum(node).get("holders", {}).get(name, {}))
 
     def all_vote(self, ask: str) -> bool:
@@ -52,7 +52,7 @@ class Asked(Site):
             one["votes"] and one["life"] and one["state"].partition(":")[0] in ("answers", "stands by")
             for one in told["holders"].values())
 
-    def links(self, ask: str) -> Dict[str, str]:
+    def links(self, ask: str) -> dict[str, str]:
         """"TO FROM LINK" -> state."""
         return {f"{one['to']} {one['from']} {one['link']}": one["state"]
                 for one in self.answer(ask, "links").get("links", ())}
@@ -61,7 +61,7 @@ class Asked(Site):
         """All that `sundog explain` has to make its words of."""
         return json.dumps(self.answer(ask, "explain", group=self.group))
 
-    def said(self, code: str, *nodes: str) -> List[str]:
+    def said(self, code: str, *nodes: str) -> list[str]:
         """What the journals of these nodes, or of all, have under a code."""
         return [entry["text"] for node in nodes or self.nodes for entry in journal(self.lab, node)
                 if entry["code"] == code and entry["at"] >= self.began_at]
@@ -156,7 +156,7 @@ class Keeper:
         self.kept: Any = None
         self.made_for: object = None
 
-    def site(self, lay_out: Callable[[Path], Path], kind: Type[Kind]) -> Kind:
+    def site(self, lay_out: Callable[[Path], Path], kind: type[Kind]) -> Kind:
         """A mended site in the lab of the file that `lay_out` writes into a folder."""
         made_for = (lay_out, kind)
         if made_for != self.made_for or self.kept.spent:

@@ -8,7 +8,7 @@ import json
 import os
 import socketserver
 import sys
-from typing import Any, Dict
+from typing import Any
 
 CONTROL, FORCE, LOG = sys.argv[1:]
 
@@ -25,7 +25,7 @@ class Conversation(socketserver.StreamRequestHandler):
         for line in self.rfile:
             with open(LOG, "ab") as log:
                 log.write(line)
-            answer: Dict[str, Any] = {"ok": True}
+            answer: dict[str, Any] = {"ok": True}
             if json.loads(line)["op"] == "permit":
                 answer.update(epoch=1, force=os.path.exists(FORCE), why="a test says so", known=known())
             self.wfile.write(json.dumps(answer).encode() + b"\n")

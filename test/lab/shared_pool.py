@@ -1,7 +1,7 @@
 """A lab of two hosts that share one disk, and a client on their network; and a zone on a pool of that disk."""
 import os
 from pathlib import Path
-from typing import Callable, List
+from typing import Callable
 
 from lab.two_hosts import until
 from sunlab.lab import Lab
@@ -72,7 +72,7 @@ class Hosts:
         self.sh(node, "zoneadm -z web1 boot")
         self.until(lambda: self.service(node, "multi-user-server") == "online", "the zone's milestone")
 
-    def left_of_zone(self, node: str) -> List[str]:
+    def left_of_zone(self, node: str) -> list[str]:
         """Control groups of the zone that are still there."""
         return [line for line in self.sh(node, "ls /system/contract").splitlines() if line.startswith("zone.")]
 

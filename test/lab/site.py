@@ -3,7 +3,7 @@ import json
 import os
 import time
 from pathlib import Path
-from typing import Any, Callable, Dict, Mapping, Optional, Tuple
+from typing import Any, Callable, Mapping, Optional
 
 from sundog.control.client import Control
 from sundog.errors import SundogError
@@ -16,10 +16,10 @@ FAILFAST = "svc:/system/sundog/failfast:default"
 RESTARTS_WITHIN_S = 8
 
 
-def layout(folder: Path, name: str, net: int, nodes: Tuple[str, ...], quorum: str = "",
+def layout(folder: Path, name: str, net: int, nodes: tuple[str, ...], quorum: str = "",
            hostids: Optional[Mapping[str, str]] = None, disks: Optional[Mapping[str, Any]] = None,
            server: str = "exec, start: /usr/bin/sleep 100000 &", files: Optional[Mapping[str, str]] = None,
-           links: Tuple[str, ...] = (), serial: Tuple[Mapping[str, str], ...] = (), ipv6: bool = False,
+           links: tuple[str, ...] = (), serial: tuple[Mapping[str, str], ...] = (), ipv6: bool = False,
            more: str = "", timeout_s: int = 3, platform: str = "") -> Path:
     """Files of a lab of such hosts, on 10.NET and 192.168.NET, with one group of a server and an address: its lab file.
 
@@ -41,7 +41,7 @@ def layout(folder: Path, name: str, net: int, nodes: Tuple[str, ...], quorum: st
               f"      ip:     {{type: floating-ip, address: 10.{net}.0.100/24}}", more, ""]
     (folder / "cluster.yaml").write_text("\n".join(lines))
     write_key(folder)
-    hosts: Dict[str, Any] = {node: {"addresses": {"public": f"{public}/24", "private": f"{private}/{bits}"}}
+    hosts: dict[str, Any] = {node: {"addresses": {"public": f"{public}/24", "private": f"{private}/{bits}"}}
                              for node, (public, private) in ends.items()}
     for node in nodes if platform else ():
         hosts[node]["platform"] = platform
@@ -65,7 +65,7 @@ class Site:
 
     asks_each_s = 0.1
 
-    def __init__(self, lab: Lab, nodes: Tuple[str, ...], group: str = "tcp") -> None:
+    def __init__(self, lab: Lab, nodes: tuple[str, ...], group: str = "tcp") -> None:
         self.lab = lab
         self.nodes = nodes
         self.group = group
@@ -126,7 +126,7 @@ class Site:
         self.lab.argv(node, [])             # neither off nor frozen
         return Control(f"/proc/{self.lab.pid(node)}/root/run/sundog/control", 20)
 
-    def status(self, node: str) -> Dict[str, Any]:
+    def status(self, node: str) -> dict[str, Any]:
         """What `sundog status --json` prints there, asked for without a command, since tests ask again and again."""
         try:
             return self.control(node).status()

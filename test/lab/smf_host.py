@@ -5,7 +5,7 @@ import subprocess
 import sys
 import time
 from pathlib import Path
-from typing import Callable, List, NamedTuple, Tuple
+from typing import Callable, NamedTuple
 from xml.etree import ElementTree
 
 from sunlab.smf import client
@@ -112,7 +112,7 @@ class Host:
     def until_state(self, name: str, state: str, within_s: float = 20.0) -> None:
         self.until(lambda: self.state(name) == state, f"{name} to be {state}, not {self.state(name)}", within_s)
 
-    def members(self, name: str) -> List[int]:
+    def members(self, name: str) -> list[int]:
         """Pids, as the test sees them, of the service's contract."""
         contract = self.do("svcprop", "-p", "restarter/contract", f"site/{name}").strip()
         if not contract:
@@ -129,7 +129,7 @@ class Host:
     def log(self, name: str) -> str:
         return (self.home / "log" / f"site-{name}:default.log").read_text()
 
-    def children(self) -> List[Tuple[str, str]]:
+    def children(self) -> list[tuple[str, str]]:
         """(name, state letter) of svc.startd's own children."""
         init = subprocess.run(["pgrep", "-P", str(self.process.pid)], capture_output=True, text=True, check=True).stdout
         listed = subprocess.run(["ps", "--ppid", init.strip(), "-o", "comm=,state="], capture_output=True, text=True,

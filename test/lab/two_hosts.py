@@ -1,7 +1,7 @@
 """A lab of two hosts with two networks and three shared disks, under a name of its own, and how to look at it."""
 import os
 import time
-from typing import Any, Callable, Dict
+from typing import Any, Callable
 
 from sunlab.lab import Lab
 
@@ -13,7 +13,7 @@ os.fsync(file)
 """
 
 
-def plan(name: str) -> Dict[str, Any]:
+def plan(name: str) -> dict[str, Any]:
     """What a lab file would say. The name is made unique, as others may run labs on this machine."""
     return {
         "lab": f"{name}{os.getpid() % 100000}",

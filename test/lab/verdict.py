@@ -9,7 +9,7 @@ The sources are the coordinator of each live node, `sundog status --json` and `s
 import json
 import time
 from contextlib import contextmanager
-from typing import FrozenSet, NamedTuple, Optional, Tuple
+from typing import NamedTuple, Optional
 
 from prometheus_client.parser import text_string_to_metric_families
 
@@ -24,7 +24,7 @@ EXIT_STATUSES = {"ok": 0, "degraded": 1, "stopped": 1, "critical": 2}
 class Verdict(NamedTuple):
     """Each problem is (code, name of the subject, node or "")."""
     health: Optional[str]
-    problems: FrozenSet[Tuple[str, str, str]]
+    problems: frozenset[tuple[str, str, str]]
 
     @classmethod
     def of_status(cls, status):

@@ -11,7 +11,7 @@ import time
 from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, Dict, Iterable, Iterator, List, Mapping, Optional, Sequence, Tuple
+from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence
 
 from lab.site import Site
 from sundog.errors import SundogError
@@ -38,7 +38,7 @@ print(b"".join(iter(lambda: server.recv(1000), b"")).decode().splitlines()[-1])
 """
 
 
-def groups(net: int) -> Dict[str, Mapping[str, str]]:
+def groups(net: int) -> dict[str, Mapping[str, str]]:
     """Group -> resource -> what the configuration says of it."""
     address = {name: f"type: floating-ip, address: 10.{net}.0.{last}/24" for name, (last, _) in PORTS.items()}
     return {
@@ -80,7 +80,7 @@ def lay_out(folder: Path, name: str, net: int, wanted: Mapping[str, Mapping[str,
         shutil.copy(PARTS / part, folder / part)
     for file, text in {"web1.cfg": ZONE, "ask": ASK}.items():
         (folder / file).write_text(text)
-    lab: Dict[str, Any] = {
+    lab: dict[str, Any] = {
         "lab": name, "networks": {"public": {"subnet": f"{public}.0/24"}, "private": {"subnet": f"{private}.0/24"}},
         "disks": {"c0t1d0s0": {"size": "128M"}, "c0t2d0s0": {"size": "64M", "faults": True},
                   "c0t5d0s6": {"size": "8M"}, **(disks or {})},
@@ -169,10 +169,10 @@ class Watched(Site):
 
     # ---- what an operator sees and does
 
-    def entry(self, group: str, ask: str = "n2") -> Dict[str, Any]:
+    def entry(self, group: str, ask: str = "n2") -> dict[str, Any]:
         return dict(self.status(ask).get("groups", {}).get(group, {}))
 
-    def watch(self, group: str, resource: str) -> Dict[str, Any]:
+    def watch(self, group: str, resource: str) -> dict[str, Any]:
         """What its owner's monitor says of it."""
         owner = self.entry(group).get("owner") or "n1"
         return dict(self.entry(group, owner).get("watch", {}).get(resource, {}))
@@ -196,21 +196,21 @@ class Watched(Site):
             return "".join(one["verdict"] for one in told["candidates"] if told["seen_by"] and one["node"] == node)
         return ""
 
-    def lines(self, node: str, file: str) -> List[str]:
+    def lines(self, node: str, file: str) -> list[str]:
         """The whole lines that the host has written there, read without a command."""
         with suppress(FileNotFoundError):
             return self.lab.path(node, file).read_text().split("\n")[:-1]
         return []
 
-    def entries(self, *codes: str) -> List[Dict[str, Any]]:
+    def entries(self, *codes: str) -> list[dict[str, Any]]:
         """What both hosts have written under these codes, in order."""
         rows = [json.loads(line) for node in self.nodes for line in self.lines(node, "/var/sundog/journal")]
         return sorted((row for row in rows if row["code"] in codes), key=lambda row: str(row["time"]))
 
-    def journal(self, *codes: str) -> List[str]:
+    def journal(self, *codes: str) -> list[str]:
         return [row["text"] for row in self.entries(*codes)]
 
-    def places(self, group: str) -> Tuple[str, str]:
+    def places(self, group: str) -> tuple[str, str]:
         """Where the group is online, and the other host."""
         owner = self.until(f"{group} is online", lambda: (now := self.entry(group)).get("state") == "online"
                            and now["owner"])

@@ -6,7 +6,7 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
-from typing import Any, Dict, Optional
+from typing import Any, Optional
 
 from lab.site import layout
 
@@ -19,7 +19,7 @@ LIB = str(Path(__file__).parents[2] / "lib")
 def third_site(folder: Path, name: str, net: int, quorum: str, timeout_s: int = 3) -> Path:
     """The lab file of two hosts as lab.site makes it, with a client `third` at 10.NET.9.9 that both nodes reach."""
     file = layout(folder, name, net, NODES, quorum=quorum, timeout_s=timeout_s)
-    plan: Dict[str, Any] = json.loads(file.read_text())
+    plan: dict[str, Any] = json.loads(file.read_text())
     plan["networks"]["third"] = {"subnet": f"10.{net}.9.0/24"}
     for number, node in enumerate(NODES, 1):
         plan["nodes"][node]["addresses"]["third"] = f"10.{net}.9.{number}/24"

@@ -18,7 +18,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Dict, List, Optional, Tuple
+from typing import Optional
 
 MODEL = Path(__file__).with_name("sundog.pml")
 #: The instances that name FORCES are of this model.
@@ -33,13 +33,13 @@ COMPILE = ["gcc", "-w", "-O2", "-DSAFETY", "-DCOLLAPSE", "-DMEMLIM=8000", "-o", 
 EXPLORE = ["./pan", "-m1000000", "-w24"]
 
 #: What is explored whole: changes of the ledger, restarts, ballots.
-WHOLE: List[Dict[str, int]] = [
+WHOLE: list[dict[str, int]] = [
     {**SMALL, "VERSIONS": 1, "CRASHES": 1, "BALLOTS": 2},
     {**SMALL, "VERSIONS": 2, "CRASHES": 0, "BALLOTS": 2},
     {"FORCES": 1, "BALLOTS": 2, "CHANGES": 3},
     {"FORCES": 2, "BALLOTS": 1, "CHANGES": 1},
 ]
-DEEP: List[Dict[str, int]] = [
+DEEP: list[dict[str, int]] = [
     {**SMALL, "VERSIONS": 2, "CRASHES": 1, "BALLOTS": 2},
     {**SMALL, "VERSIONS": 1, "CRASHES": 1, "BALLOTS": 3},
     {**LARGE, "VERSIONS": 1, "CRASHES": 0, "BALLOTS": 2},
@@ -50,7 +50,7 @@ _SLOW = {**LARGE, "VERSIONS": 1, "CRASHES": 0, "BALLOTS": 2}
 _FORCED = {"FORCES": 1, "BALLOTS": 2, "CHANGES": 3}
 
 #: Each guard, what it says, and an instance that is large enough to miss it.
-GUARDS: Dict[str, Tuple[str, Dict[str, int]]] = {
+GUARDS: dict[str, tuple[str, dict[str, int]]] = {
     "NEWEST_BLOCK": ("rule 1: a new ballot carries on what may have been chosen", _MOVE),
     "BALLOTS": ("rule 1: a holder refuses an older ballot", _MOVE),
     "PROMISE": ("rule 2: a holder refuses another ballot for A after an acknowledgement", _MOVE),
@@ -77,7 +77,7 @@ GUARDS: Dict[str, Tuple[str, Dict[str, int]]] = {
 
 
 #: Lines for explored.txt.
-FOUND: List[str] = []
+FOUND: list[str] = []
 
 
 @dataclass
@@ -88,11 +88,11 @@ class Run:
     story: str = ""
 
 
-def model_of(defines: Dict[str, int]) -> Path:
+def model_of(defines: dict[str, int]) -> Path:
     return FORCED_MODEL if "FORCES" in defines else MODEL
 
 
-def words_of(defines: Dict[str, int], without: Optional[str] = None) -> List[str]:
+def words_of(defines: dict[str, int], without: Optional[str] = None) -> list[str]:
     words = [f"-D{name}={value}" for name, value in defines.items()]
     if without == "GUARD":
         words.append("-DGUARD=0")
@@ -101,19 +101,19 @@ def words_of(defines: Dict[str, int], without: Optional[str] = None) -> List[str
     return words
 
 
-def digest(defines: Dict[str, int], without: Optional[str] = None) -> str:
+def digest(defines: dict[str, int], without: Optional[str] = None) -> str:
     """Of all that an exploration's result depends on."""
     commands = [*SPIN, *words_of(defines, without), *COMPILE, *EXPLORE]
     return hashlib.sha256(model_of(defines).read_bytes() + "\0".join(commands).encode()).hexdigest()[:16]
 
 
-def recorded(defines: Dict[str, int], without: Optional[str] = None) -> Optional[bool]:
+def recorded(defines: dict[str, int], without: Optional[str] = None) -> Optional[bool]:
     """Did an assertion fail when just this was explored? None: it has changed since, or never was."""
     rows = [line.split() for line in EXPLORED.read_text().splitlines()] if EXPLORED.exists() else []
     return next((row[1] == "fails" for row in rows if row[0] == digest(defines, without)), None)
 
 
-def explore(defines: Dict[str, int], without: Optional[str] = None, within_s: float = 1800,
+def explore(defines: dict[str, int], without: Optional[str] = None, within_s: float = 1800,
             brief: bool = False) -> Run:
     """Explore one instance. Raises RuntimeError when it could not be explored to its end.
 
@@ -135,7 +135,7 @@ def explore(defines: Dict[str, int], without: Optional[str] = None, within_s: fl
         return Run(errors[1] != "0", int(float(states[1])), time.monotonic() - began, story)
 
 
-def _run(place: str, argv: List[str], within_s: float = 600) -> str:
+def _run(place: str, argv: list[str], within_s: float = 600) -> str:
     done = subprocess.run(argv, cwd=place, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           timeout=within_s, check=False)
     if done.returncode != 0 and argv[0] != "./pan":
@@ -143,7 +143,7 @@ def _run(place: str, argv: List[str], within_s: float = 600) -> str:
     return done.stdout
 
 
-def whole(defines: Dict[str, int]) -> Tuple[bool, str]:
+def whole(defines: dict[str, int]) -> tuple[bool, str]:
     run = explore(defines)
     what = " ".join(f"{name}={value}" for name, value in defines.items())
     FOUND.append(f"{digest(defines)} {'fails' if run.failed else 'holds'} {run.states} {what}")
@@ -152,7 +152,7 @@ def whole(defines: Dict[str, int]) -> Tuple[bool, str]:
         + (f"\n{run.story}" if run.failed else "")
 
 
-def missed(guard: str) -> Tuple[bool, str]:
+def missed(guard: str) -> tuple[bool, str]:
     text, defines = GUARDS[guard]
     run = explore(defines, guard)
     FOUND.append(f"{digest(defines, guard)} {'fails' if run.failed else 'holds'} {run.states} without {guard}")

@@ -2,7 +2,6 @@
 
 An instance that has not changed since it was explored (explored.txt) is not explored again, but for one of each kind.
 """
-from typing import Dict
 
 import pytest
 
@@ -12,7 +11,7 @@ pytestmark = pytest.mark.timeout(900)
 
 
 @pytest.mark.parametrize("defines", WHOLE, ids=lambda defines: "-".join(f"{k}{v}" for k, v in defines.items()))
-def test_every_reachable_state_of_the_model_keeps_its_assertions(defines: Dict[str, int]) -> None:
+def test_every_reachable_state_of_the_model_keeps_its_assertions(defines: dict[str, int]) -> None:
     if recorded(defines) is not False:
         run = explore(defines)
         assert not run.failed, run.story

@@ -3,7 +3,7 @@
 A holder accepts a value when the writer's block stands there under (ballot, version) and no block there has begun a
 higher ballot (Gafni & Lamport, 2003: phase 2). A value accepted by a majority of holders is chosen, for ever.
 """
-from typing import Callable, Dict, Iterable, List, Mapping, Optional, Set, Tuple
+from typing import Callable, Iterable, Mapping, Optional
 
 from sundog.core.ledger.frames import Ballot, Block
 from sundog.core.ledger.ledger import Ledger
@@ -28,19 +28,19 @@ class Ballots:
         self.alive = alive
         self._binds = binds
         self.latest = first or Ledger()                                 # `first`: of a forced quorum
-        self.by_version: Dict[int, Ledger] = {self.latest.version: self.latest}
+        self.by_version: dict[int, Ledger] = {self.latest.version: self.latest}
         self._chosen = chosen
-        self._ballots: Set[Ballot] = set()                              # that another than the writer accepted
-        self._accepted: Dict[Tuple[Ballot, int], Set[Tuple[str, str]]] = {}
-        self._values: Dict[Tuple[Ballot, int], Ledger] = {}
-        self._undecided: Dict[Tuple[Ballot, int], Ledger] = {}          # of these, those beyond `latest`
+        self._ballots: set[Ballot] = set()                              # that another than the writer accepted
+        self._accepted: dict[tuple[Ballot, int], set[tuple[str, str]]] = {}
+        self._values: dict[tuple[Ballot, int], Ledger] = {}
+        self._undecided: dict[tuple[Ballot, int], Ledger] = {}          # of these, those beyond `latest`
 
     def supersede(self) -> None:
         """Quorum was forced: this chain must still not fork, but what it chooses means nothing any more."""
         self._chosen = lambda before, after: None
         self._binds = lambda writer: None
 
-    def holder_changed(self, holder: str, life: str, before: Dict[str, Block], after: Dict[str, Block]) -> None:
+    def holder_changed(self, holder: str, life: str, before: dict[str, Block], after: dict[str, Block]) -> None:
         """A node's daemon has made its part as a holder durable."""
         for writer, block in after.items():
             old = before.get(writer)
@@ -50,7 +50,7 @@ class Ballots:
                 highest = max((other.mbal for other in after.values()), default=block.mbal)
                 self.accept(holder, life, block, highest)
 
-    def read_back(self, holder: str, life: str, block: Block, blocks: Tuple[Block, ...]) -> None:
+    def read_back(self, holder: str, life: str, block: Block, blocks: tuple[Block, ...]) -> None:
         """A writer has written to a passive disk, and this is what it read afterwards."""
         self.accept(holder, life, block, max((other.mbal for other in blocks), default=block.mbal))
 
@@ -73,7 +73,7 @@ class Ballots:
         if self._is_agreed(value, holders):
             self._is_chosen(block.version, value, f"by {sorted(holders)} under {block.bal}")
 
-    def _is_agreed(self, value: Ledger, by: Set[Tuple[str, str]]) -> bool:
+    def _is_agreed(self, value: Ledger, by: set[tuple[str, str]]) -> bool:
         """By a majority of each set that the value itself names; a holder's other life is another holder."""
         if not value.voters:
             return 2 * len({holder for holder, life in by if not life.endswith("+")} & self.holders) > len(self.holders)
@@ -85,11 +85,11 @@ class Ballots:
         return all(value.voters and 2 * len(self._intact(voters) - {holder}) > len(voters) for value in self.open()
                    for voters in (value.voters, value.next_voters) if voters or voters is value.voters)
 
-    def open(self) -> List[Ledger]:
+    def open(self) -> list[Ledger]:
         """The newest ledger, and what some holder has accepted that may yet be chosen after it."""
         return [self.latest, *self._undecided.values()]
 
-    def _intact(self, voters: Mapping[str, str]) -> Set[str]:
+    def _intact(self, voters: Mapping[str, str]) -> set[str]:
         return {holder for holder, life in voters.items() if self.alive(holder, life)}
 
     def _is_chosen(self, version: int, ledger: Ledger, how: str) -> None:

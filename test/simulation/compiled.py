@@ -12,7 +12,6 @@ import shutil
 import subprocess
 import sys
 from pathlib import Path
-from typing import Dict, List
 
 TOP = Path(__file__).resolve().parents[2]
 _SEEDS = "0:1"
@@ -40,17 +39,17 @@ _TRAIN = "from simulation.trial import trial\nfor seed in range(100, 106): trial
 def plain(text: str) -> str:
     """A module's source with dataclasses and named tuples written out as plain classes, which mypyc makes fast."""
     tree = ast.parse(text)
-    body: List[ast.stmt] = []
+    body: list[ast.stmt] = []
     for node in _Plain().visit(tree).body:
         if isinstance(node, ast.ClassDef):
             _write_out(node)
         body += _constants(node) if isinstance(node, ast.Assign) else [node]
     tree.body = [body[0], *ast.parse(_HEAD).body, *body[1:]]
     # A ballot of known types would be taken apart, and put together again for every comparison.
-    return ast.unparse(tree).replace("Ballot = Tuple[int, str]", "Ballot = Tuple[Any, ...]")
+    return ast.unparse(tree).replace("Ballot = tuple[int, str]", "Ballot = tuple[Any, ...]")
 
 
-def _constants(node: ast.Assign) -> List[ast.stmt]:
+def _constants(node: ast.Assign) -> list[ast.stmt]:
     """mypyc looks up what is not Final in the module's dictionary."""
     target = node.targets[0]
     value = node.value
@@ -112,7 +111,7 @@ def _write_out(node: ast.ClassDef) -> None:
     node.body = [one for one in node.body if one not in fields] + ast.parse("\n".join(lines)).body
 
 
-def _given(field: ast.AnnAssign) -> Dict[str, str]:
+def _given(field: ast.AnnAssign) -> dict[str, str]:
     """The arguments of dataclasses.field, where it has its default from there."""
     made = isinstance(field.value, ast.Call) and ast.unparse(field.value.func) == "field"
     return {str(one.arg): ast.unparse(one.value) for one in field.value.keywords} if made else {}
@@ -138,7 +137,7 @@ def _kept(field: ast.AnnAssign) -> str:
     return f"self.{name}: {ast.unparse(field.annotation)} = {value}"
 
 
-def written(folder: Path) -> List[str]:
+def written(folder: Path) -> list[str]:
     """Copy the sources there, those of _HOT written out; returns the paths of these."""
     for part in ("lib/sundog", "test/simulation"):
         shutil.copytree(TOP / part, folder / Path(part).name, ignore=shutil.ignore_patterns("__pycache__"))
@@ -148,7 +147,7 @@ def written(folder: Path) -> List[str]:
     return [str(path.relative_to(folder)) for path in hot]
 
 
-def excuse(folder: Path, files: List[str]) -> None:
+def excuse(folder: Path, files: list[str]) -> None:
     """mypyc compiles nothing that mypy objects to, and the simulation is not written for mypy."""
     said = subprocess.run([sys.executable, "-m", "mypy", *files], cwd=folder, stdout=subprocess.PIPE, text=True).stdout
     for name, number in set(re.findall(r"^(\S+):(\d+): error", said, re.MULTILINE)):

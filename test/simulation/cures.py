@@ -8,7 +8,7 @@ R3  no resource is restarted more often within its window than its `restarts` al
 R4  a group whose stop was held up is online again, and its host is not reset for it
 R5  no host is reset for an ill group that no other could take, nor under a sound one of which that is true
 """
-from typing import TYPE_CHECKING, Dict, List, Set, Tuple, Union
+from typing import TYPE_CHECKING, Union
 
 from sundog.config.diff import affected
 from sundog.config.model import Cluster, Resource, Steps
@@ -30,21 +30,21 @@ _LATE = 2                               # L after which a leader knows of a host
 class Cures:
     def __init__(self, world: "World") -> None:
         self.world = world
-        self.cleared_at: Dict[str, float] = {}                  # group -> when an operator last asked for a `clear`
-        self._moves: Dict[str, List[Tuple[float, str, int]]] = {}       # when, from where, by which configuration
-        self._excuses: Dict[str, int] = {}                      # group -> how often its restarts may have begun anew
-        self._excused: Dict[Tuple[int, str, str], int] = {}     # of these, how many a resource has used
-        self._restarts: Dict[Tuple[int, str, str], List[float]] = {}
-        self._kept: Dict[str, Tuple[int, float]] = {}           # group -> epoch, and since when it is to be online
+        self.cleared_at: dict[str, float] = {}                  # group -> when an operator last asked for a `clear`
+        self._moves: dict[str, list[tuple[float, str, int]]] = {}       # when, from where, by which configuration
+        self._excuses: dict[str, int] = {}                      # group -> how often its restarts may have begun anew
+        self._excused: dict[tuple[int, str, str], int] = {}     # of these, how many a resource has used
+        self._restarts: dict[tuple[int, str, str], list[float]] = {}
+        self._kept: dict[str, tuple[int, float]] = {}           # group -> epoch, and since when it is to be online
 
-    def _resources(self, group: str) -> Tuple[Resource, ...]:
+    def _resources(self, group: str) -> tuple[Resource, ...]:
         found = self.world.cluster.groups.get(group)
         return found.resources if found is not None else ()
 
-    def _steps(self, group: str) -> List[Steps]:
+    def _steps(self, group: str) -> list[Steps]:
         return [one.steps for one in self._resources(group)] or [Steps()]
 
-    def wanting(self, group: str) -> List[str]:
+    def wanting(self, group: str) -> list[str]:
         """What of an online group does not run, or would serve if it were restarted."""
         return [f"{group}.{name} should run on {machine.key}, it is {state if illness is None else 'ill'}"
                 for machine in self.world.active_on(group) if machine.smf is not None
@@ -155,7 +155,7 @@ class Cures:
         """At any price."""
         self._kept.pop(group, None)
 
-    def look(self, sound: Set[str]) -> None:
+    def look(self, sound: set[str]) -> None:
         soon_s = _SOON * self.world.cluster.timing.timeout_s
         for name, (epoch, since) in list(self._kept.items()):
             entry = self.world.entry(name)

@@ -6,7 +6,7 @@ F2  a generation begins with what the best informed survivor knew, and keeps wha
 A node that no frame of the later generation has reached cannot know of it. Nothing protects from that, so in a storm
 the operator switches such a host off before it acts (`watched`), as docs/disaster-recovery.md demands.
 """
-from typing import TYPE_CHECKING, Dict, List, Optional, Sequence
+from typing import TYPE_CHECKING, Optional, Sequence
 
 from simulation.ballots import Ballots
 from sundog.core.generation import generation_of
@@ -27,8 +27,8 @@ class Generations:
     def __init__(self, invariants: "Invariants") -> None:
         self.invariants = invariants
         self.world = invariants.world
-        self.chains: Dict[int, Ballots] = {0: invariants.ballots}
-        self.told: Dict[str, int] = {}                  # machine -> the latest generation that a frame has shown it
+        self.chains: dict[int, Ballots] = {0: invariants.ballots}
+        self.told: dict[str, int] = {}                  # machine -> the latest generation that a frame has shown it
         self.watched = False
 
     def of_ballot(self, ballot: Ballot) -> Ballots:
@@ -39,7 +39,7 @@ class Generations:
 
     # ---- the command
 
-    def reachable(self, at: str) -> List["Machine"]:
+    def reachable(self, at: str) -> list["Machine"]:
         """The hosts whose coordinators answer a request from there."""
         wire = self.world.wire
         nodes = self.world.known_cluster(self.world.machines[at]).nodes

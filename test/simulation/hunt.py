@@ -9,7 +9,7 @@ import sys
 import time
 from itertools import count
 from pathlib import Path
-from typing import Any, Callable, Dict, Iterator, List, Optional, Sequence, Tuple
+from typing import Any, Callable, Iterator, Optional, Sequence
 
 import pytest
 
@@ -27,7 +27,7 @@ _TESTS = ("scenarios", "leaving", "configurations", "namesakes", "late", "stale"
           "ordinary", "pauses", "ill", "repairs", "members")
 _NOT = ("storms", "thirty_two")
 
-Found = Tuple[Optional[str], str]               # rule, where
+Found = tuple[Optional[str], str]               # rule, where
 
 
 def rule_of(error: BaseException) -> str:
@@ -64,7 +64,7 @@ class Watch:
         self.only = only
         self.found: Found = (None, "")
 
-    def pytest_collection_modifyitems(self, items: List[Any]) -> None:
+    def pytest_collection_modifyitems(self, items: list[Any]) -> None:
         items[:] = [one for one in items if (not self.only or one.name == self.only)
                     and not any(part in one.name for part in _NOT)]
 
@@ -104,7 +104,7 @@ def tries(cpu_s: float, first: str) -> Iterator[Found]:
     yield from map(storm, count(_STORMS_FIRST))
 
 
-def hunt(cpu_s: float, first: str = "") -> Dict[str, object]:
+def hunt(cpu_s: float, first: str = "") -> dict[str, object]:
     for rule, where in tries(cpu_s, first):
         if rule is not None or time.process_time() > cpu_s:
             return {"rule": rule, "where": where, "cpu_s": time.process_time()}

@@ -18,7 +18,7 @@ M1  what is suspended neither starts nor is sent elsewhere, and nothing starts o
     except a group that returns to a partner whose stop was given up there
 H1, about the health that is reported, is in truthful.py. F1 and F2, about forced quorums, are in generations.py.
 """
-from typing import TYPE_CHECKING, Dict, Iterable, List, Optional, Sequence, Set, Tuple
+from typing import TYPE_CHECKING, Iterable, Optional, Sequence
 
 from simulation.ballots import Ballots, Forked
 from simulation.drawn import rules
@@ -65,13 +65,13 @@ class Invariants:
         self.world = world
         self.ballots = Ballots(holders, self._chosen, self._remembers, self._binds)
         self.generations = Generations(self)
-        self.epochs: Dict[str, Tuple[int, str]] = {}            # group -> highest epoch activated, and by which boot
-        self._past: Set[str] = set()                            # boots that another one has replaced in the ledger
-        self._shown: Dict[str, Ledger] = {}                     # machine -> the ledger it showed last
-        self._led_until: Dict[str, float] = {}                  # machine -> until when it led, by its own clock
-        self._lease_bound: Dict[str, float] = {}                # machine -> what its grants allow, by its own clock
-        self._acknowledged_at: Dict[str, float] = {}            # node -> its newest probe that a majority acknowledged
-        self._led_stale: Set[str] = set()                       # nodes that last led a superseded generation
+        self.epochs: dict[str, tuple[int, str]] = {}            # group -> highest epoch activated, and by which boot
+        self._past: set[str] = set()                            # boots that another one has replaced in the ledger
+        self._shown: dict[str, Ledger] = {}                     # machine -> the ledger it showed last
+        self._led_until: dict[str, float] = {}                  # machine -> until when it led, by its own clock
+        self._lease_bound: dict[str, float] = {}                # machine -> what its grants allow, by its own clock
+        self._acknowledged_at: dict[str, float] = {}            # node -> its newest probe that a majority acknowledged
+        self._led_stale: set[str] = set()                       # nodes that last led a superseded generation
         self.waived = frozenset() if world.pings is None else WEAK if world.pings.honest else WEAK | {"I1", "I5"}
 
     def fail(self, rule: str, text: str) -> None:
@@ -193,7 +193,7 @@ class Invariants:
         self._guard(lambda: chain.holder_changed(machine.name, machine.stored.life, dict(before.blocks),
                                                  dict(machine.stored.blocks)))
 
-    def disk_read(self, disk: Partition, block: Block, blocks: Tuple[Block, ...]) -> None:
+    def disk_read(self, disk: Partition, block: Block, blocks: tuple[Block, ...]) -> None:
         self._guard(lambda: self.generations.of_ballot(block.bal).read_back(disk.name, disk.life, block, blocks))
 
     def forgot(self, machine: "Machine") -> None:
@@ -387,7 +387,7 @@ class Invariants:
 
     # ---- at the end of a healed world
 
-    def online_once(self) -> List[str]:
+    def online_once(self) -> list[str]:
         """What is not as the operator wants it: sentences, none when all is well."""
         wrong = []
         for name in self.world.cluster.groups:

@@ -1,7 +1,7 @@
 """What a world is made of: nodes, holders that vote, groups, devices, and in the end machines."""
 from dataclasses import replace
 from random import Random
-from typing import Dict, Optional, Tuple, TypeVar
+from typing import Optional, TypeVar
 from zlib import crc32
 
 from simulation.hardware.devices import Device, Disks
@@ -35,7 +35,7 @@ _STEPS = Steps(restarts=2, restart_window_s=30.0, moves=1)
 _OVER_THE_NETWORK_S = 0.04              # half an exchange with a witness or an ensemble, at most
 
 
-def with_group(cluster: Cluster, name: str, order: Tuple[str, ...], pool: bool, failback: str,
+def with_group(cluster: Cluster, name: str, order: tuple[str, ...], pool: bool, failback: str,
                steps: Steps = _STEPS) -> Cluster:
     """The same cluster with one more group: an address, and the pool under it unless there is none."""
     address = Cidr(f"fd00::{crc32(name.encode()) >> 16:x}:{crc32(name.encode()) & 0xffff:x}/64")
@@ -67,12 +67,12 @@ class Layout:
         self.cluster = Cluster("sim", "key", {}, {name: LanLink(name, "10.0.0.0/24") for name in names}, {},
                                Timing(timeout_s))
         self.wire = Wire(self.timeline, self.random, names)
-        self.machines: Dict[str, Machine] = {}
+        self.machines: dict[str, Machine] = {}
         self.pings: Optional[Pings] = None                      # where an arbiter breaks the tie
-        self.partitions: Dict[str, Partition] = {}
+        self.partitions: dict[str, Partition] = {}
         self.pools = Pools()
-        self.devices: Dict[str, Device] = {}                    # by node
-        self.configurations: Dict[str, Cluster] = {}
+        self.devices: dict[str, Device] = {}                    # by node
+        self.configurations: dict[str, Cluster] = {}
 
     def nodes(self: Made, *names: str, votes: int = 1) -> Made:
         more = {name: NodeSpec(name, (f"10.0.0.{len(self.cluster.nodes) + n + 1}",), votes)
@@ -102,7 +102,7 @@ class Layout:
         self.cluster = replace(self.cluster, nodes=nodes, holders={holder.name: holder})
         return self
 
-    def group(self: Made, name: str, on: str = "", nodes: Tuple[str, ...] = (), pool: bool = True,
+    def group(self: Made, name: str, on: str = "", nodes: tuple[str, ...] = (), pool: bool = True,
               failback: str = "manual", steps: Steps = _STEPS) -> Made:
         """A group that prefers `on`; it may run on `nodes`, by default on all."""
         order = nodes or tuple(self.cluster.nodes)

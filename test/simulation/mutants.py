@@ -15,7 +15,6 @@ import sys
 import tempfile
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
-from typing import Dict, List
 
 from simulation import verdicts
 from simulation.mutations import MUTATIONS
@@ -81,7 +80,7 @@ def main() -> int:
     mutations = [one for one in MUTATIONS if arguments.only in one.name
                  and not (arguments.unexplained and one.survives)
                  and not (arguments.left and one.name in known and (known[one.name].rule or one.survives))]
-    unexplained: List[str] = []
+    unexplained: list[str] = []
     with ThreadPoolExecutor(arguments.jobs) as pool:
         runs = {pool.submit(tried, one, arguments.cpu, _found_by(known, one)): one for one in mutations}
         for run in as_completed(runs):
@@ -100,7 +99,7 @@ def main() -> int:
     return 1 if unexplained else 0
 
 
-def _found_by(known: Dict[str, Verdict], mutation: Mutation) -> str:
+def _found_by(known: dict[str, Verdict], mutation: Mutation) -> str:
     found = known[mutation.name].where if mutation.name in known else ""
     return found or _LIKELY.get(mutation.module, "")
 

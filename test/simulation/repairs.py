@@ -3,7 +3,7 @@
 R6  no group stays for 10 L on a host that has lost its link, while a host that it left for the same reason is whole
 R7  whatever flaps or errs, no group leaves one host on account of illness more than 8 times in two minutes
 """
-from typing import TYPE_CHECKING, Dict, List, Set, Tuple
+from typing import TYPE_CHECKING
 
 from sundog.config.model import Group
 from sundog.core.ledger import causes
@@ -26,12 +26,12 @@ _WITHIN_S = 120.0
 class Repairs:
     def __init__(self, world: "World") -> None:
         self.world = world
-        self._stranded: Dict[Tuple[str, str], Tuple[int, float]] = {}   # group, whole host -> epoch, and since when
-        self._left: Dict[Tuple[str, str], List[float]] = {}
+        self._stranded: dict[tuple[str, str], tuple[int, float]] = {}   # group, whole host -> epoch, and since when
+        self._left: dict[tuple[str, str], list[float]] = {}
 
     # ---- R6
 
-    def look(self, sound: Set[str]) -> None:
+    def look(self, sound: set[str]) -> None:
         world = self.world
         before = self._stranded
         self._stranded = {}
@@ -48,7 +48,7 @@ class Repairs:
                     world.invariants.fail("R6", f"{name} stays on {entry.owner} ({entry.why}), though {machine.key} "
                                                 "is whole again")
 
-    def _ways_out(self, group: Group, entry: GroupEntry, sound: Set[str]) -> List["Machine"]:
+    def _ways_out(self, group: Group, entry: GroupEntry, sound: set[str]) -> list["Machine"]:
         """The whole hosts that the group has left for a host fault, if nothing else ails it than its owner's link."""
         if entry.state != ONLINE or entry.owner not in sound or not group.rules.independent \
                 or not self._has_lost_its_link(group, self.world.machines[entry.owner]):
@@ -69,7 +69,7 @@ class Repairs:
         return running and not owner.monitor.slow_s and all(one.steps.moves for one in group.resources) \
             and bool(ills) and all(one.cure == MOVE and one.host and not one.lies for one in ills)
 
-    def _ills(self, group: Group, machine: "Machine") -> List["Illness"]:
+    def _ills(self, group: Group, machine: "Machine") -> list["Illness"]:
         return [one for one in self.world.ills.now
                 if any(one.strikes(machine.key, group.name, resource.name) for resource in group.resources)]
 

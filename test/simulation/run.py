@@ -15,7 +15,7 @@ import time
 from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wait
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Dict, Iterator, List, Optional, Sequence, Set, Tuple
+from typing import Iterator, Optional, Sequence
 
 from simulation.drawn import profiles
 from simulation.hardware.lanes import drawn
@@ -29,7 +29,7 @@ _MOST_LINES = 400
 _INTERRUPTED = 130
 _TOLD_EVERY_S = 600.0                   # how far a long run has come
 
-Attempt = Tuple[int, Optional[Result], Optional[Script]]
+Attempt = tuple[int, Optional[Result], Optional[Script]]
 
 
 @dataclass
@@ -38,12 +38,12 @@ class Summary:
     steps: int = 0
     frames: int = 0
     resets: int = 0
-    faults: Dict[str, int] = field(default_factory=dict)
-    verdicts: Dict[str, int] = field(default_factory=dict)
-    takeovers: List[float] = field(default_factory=list)
-    broken: Dict[int, Script] = field(default_factory=dict)
-    done: Set[int] = field(default_factory=set)                     # seeds
-    outcomes: Dict[int, str] = field(default_factory=dict)          # of those that broke nothing
+    faults: dict[str, int] = field(default_factory=dict)
+    verdicts: dict[str, int] = field(default_factory=dict)
+    takeovers: list[float] = field(default_factory=list)
+    broken: dict[int, Script] = field(default_factory=dict)
+    done: set[int] = field(default_factory=set)                     # seeds
+    outcomes: dict[int, str] = field(default_factory=dict)          # of those that broke nothing
 
     def add(self, result: Result) -> None:
         self.virtual_s += result.virtual_s
@@ -172,7 +172,7 @@ def tell(script: Script, broken: Broken) -> None:
     say(f"BROKEN at {broken.at:.3f} s, seed {script.seed}, profile {script.profile}: {str(broken).splitlines()[0]}")
 
 
-def seeds_of(arguments: argparse.Namespace) -> List[int]:
+def seeds_of(arguments: argparse.Namespace) -> list[int]:
     if arguments.seed is not None and arguments.hours is None:
         return [arguments.seed]
     if arguments.seeds:
@@ -183,7 +183,7 @@ def seeds_of(arguments: argparse.Namespace) -> List[int]:
     return list(range(first, first + count))
 
 
-def many(seeds: List[int], arguments: argparse.Namespace, summary: Summary) -> bool:
+def many(seeds: list[int], arguments: argparse.Namespace, summary: Summary) -> bool:
     """Fill the summary; False: interrupted before all seeds were tried."""
     with ProcessPoolExecutor(arguments.jobs, initializer=_leave_signals_to_main) as pool:
         try:
@@ -200,8 +200,8 @@ def _leave_signals_to_main() -> None:
         signal.signal(number, signal.SIG_IGN)
 
 
-def _many(pool: ProcessPoolExecutor, seeds: List[int], arguments: argparse.Namespace, summary: Summary) -> None:
-    running: "Set[Future[Attempt]]" = set()
+def _many(pool: ProcessPoolExecutor, seeds: list[int], arguments: argparse.Namespace, summary: Summary) -> None:
+    running: "set[Future[Attempt]]" = set()
     todo = iter(seeds)
     tell_at = time.perf_counter() + _TOLD_EVERY_S
     while True:

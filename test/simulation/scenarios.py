@@ -3,7 +3,7 @@
 test_mutants.py takes rules out, hunt.py guards. Each raises AssertionError (Broken is one) when something is wrong.
 """
 from functools import partial
-from typing import Callable, Optional, Tuple
+from typing import Callable, Optional
 
 from simulation.drawn.faults import Storm
 from simulation.trial import calm, trial, world_of
@@ -16,7 +16,7 @@ def three(seed: int = 1) -> World:
     return World(seed).nodes("n1", "n2", "n3").group("web", on="n1").group("db", on="n2")
 
 
-def storms(first: int = 0) -> Tuple[Scenario, ...]:
+def storms(first: int = 0) -> tuple[Scenario, ...]:
     """Seeds of the random test, shorter, each a scenario; `first` is the one that is known to hurt."""
     return tuple(partial(trial, seed, storm_s=60.0, every_s=2.0) for seed in dict.fromkeys((first, *range(6))))
 
@@ -264,7 +264,7 @@ def doubled() -> None:
 
 
 #: All that is directed.
-ALL: Tuple[Scenario, ...] = (
+ALL: tuple[Scenario, ...] = (
     owner_cut_off, owner_freezes, owner_stalls, owner_is_late, slow_move, start_by_hand, leader_cut_one_way,
     leader_dies_in_a_change, disk_leader_cut_off, stop_fails, daemon_restarts, group_fails_at_home,
     comes_back_unclean, owner_is_suspended, owner_freezes_with_a_dead_device, fenced_twice, device_of_another_host,

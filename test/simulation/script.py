@@ -7,7 +7,7 @@ from collections import deque
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from random import Random
-from typing import Any, Callable, Deque, List, Optional, Sequence, Tuple, TypeVar
+from typing import Any, Callable, Optional, Sequence, TypeVar
 
 T = TypeVar("T")
 
@@ -21,7 +21,7 @@ class Fault:
     """`drawn` is filled while the fault lasts. `said`: what it did, for the reader only."""
     at: float
     kind: str
-    drawn: List[Any] = field(default_factory=list)
+    drawn: list[Any] = field(default_factory=list)
     said: str = ""
 
 
@@ -32,7 +32,7 @@ class Script:
     profile: str
     timeout_s: float
     storm_s: float
-    faults: Tuple[Fault, ...] = ()
+    faults: tuple[Fault, ...] = ()
 
     def save(self, path: Path) -> None:
         head = {name: value for name, value in asdict(replace(self, faults=())).items() if name != "faults"}
@@ -66,9 +66,9 @@ class Draws:
     def __init__(self, random: Random) -> None:
         self.free = random
         self._fault: Optional[Fault] = None
-        self._script: Optional[Deque[Any]] = None
+        self._script: Optional[deque[Any]] = None
 
-    def within(self, fault: Optional[Fault], script: Optional[Deque[Any]], call: Callable[[], T]) -> T:
+    def within(self, fault: Optional[Fault], script: Optional[deque[Any]], call: Callable[[], T]) -> T:
         """Whatever `call` draws belongs to this fault."""
         outer = self._fault, self._script
         self._fault = fault
@@ -97,10 +97,10 @@ class Draws:
     def choice(self, among: Sequence[T]) -> T:
         return self.pick(lambda: self.free.choice(among), lambda name: _find(name, among))
 
-    def choices(self, among: Sequence[T], weights: Sequence[float]) -> List[T]:
+    def choices(self, among: Sequence[T], weights: Sequence[float]) -> list[T]:
         return [self.pick(lambda: self.free.choices(among, weights)[0], lambda name: _find(name, among))]
 
-    def sample(self, among: Sequence[T], count: int) -> List[T]:
+    def sample(self, among: Sequence[T], count: int) -> list[T]:
         return self.pick(lambda: self.free.sample(among, count), lambda names: [_find(name, among) for name in names])
 
     def random(self) -> float:
@@ -127,6 +127,6 @@ def _find(name: Any, among: Sequence[T]) -> T:
     raise Void(name)
 
 
-def replayed(fault: Fault) -> Tuple[Fault, Deque[Any]]:
+def replayed(fault: Fault) -> tuple[Fault, deque[Any]]:
     """A fault of a script, to strike again: a fresh record, and what it is to draw."""
     return Fault(fault.at, fault.kind, [], fault.said), deque(fault.drawn)

@@ -4,7 +4,7 @@ Then the storm ends with its last fault, and quiet time between faults is taken 
 """
 import time
 from dataclasses import replace
-from typing import Callable, List, Optional, Tuple
+from typing import Callable, Optional
 
 from simulation.invariants import Broken
 from simulation.script import Fault, Script
@@ -81,12 +81,12 @@ def _closer(script: Script, number: int, part: float) -> Script:
     """The fault and all after it come earlier: only `part` of the quiet time before it is left."""
     before = script.faults[number - 1].at if number else min(script.faults[0].at, 5.0)
     earlier = (script.faults[number].at - before) * (1 - part)
-    moved: List[Fault] = [replace(fault, at=fault.at - earlier) for fault in script.faults[number:]]
+    moved: list[Fault] = [replace(fault, at=fault.at - earlier) for fault in script.faults[number:]]
     return replace(script, faults=(*script.faults[:number], *moved), storm_s=max(script.storm_s - earlier, 1.0))
 
 
 def shortest(broken: Broken, within_s: float = 60.0,
-             say: Callable[[str], None] = lambda text: None) -> Tuple[Script, Broken]:
+             say: Callable[[str], None] = lambda text: None) -> tuple[Script, Broken]:
     """Shrink what broke; returns the script and how it breaks, with its story in lanes."""
     assert broken.script is not None
     shrinker = Shrinker(broken.script, broken.rule, within_s)

@@ -6,7 +6,7 @@ that a passive holder takes to write, and then to read, in seconds.
 """
 import sys
 from random import Random
-from typing import List, NamedTuple, Optional, Sequence, Tuple
+from typing import NamedTuple, Optional, Sequence
 
 from simulation.world import World
 
@@ -21,7 +21,7 @@ class Death(NamedTuple):
     reset: Sequence[str]
 
 
-def _drawn(draw: Random, seed: int) -> Tuple[World, List[str]]:
+def _drawn(draw: Random, seed: int) -> tuple[World, list[str]]:
     """A world in which everything is well, and the nodes that are to be cut off from its leader."""
     voting = [f"n{number}" for number in range(1, draw.choice((2, 2, 3, 3, 4, 5)) + 1)]
     others = [f"m{number}" for number in range(draw.choice((0, 1, 1, 2)))]
@@ -61,7 +61,7 @@ def succession(seed: int, slowest_s: float = _USUAL_S) -> Optional[Death]:
 
 
 def main(deaths: int, slowest_s: float = _USUAL_S) -> None:
-    found: List[Death] = []
+    found: list[Death] = []
     seed = 0
     while len(found) < deaths:
         death = succession(seed, slowest_s)

@@ -1,6 +1,6 @@
 """Frames that a test takes from the wire: a copy of each, which can be received once more or, if lost, at last."""
 from contextlib import contextmanager
-from typing import Callable, Iterator, List, Optional
+from typing import Callable, Iterator, Optional
 
 from simulation.hardware.machine import Machine
 from simulation.hardware.wire import Frame
@@ -11,9 +11,9 @@ Wanted = Callable[[Machine, str, Body], bool]           # of the sender, the nam
 
 
 @contextmanager
-def tapped(world: World, wanted: Wanted, lost: bool = False) -> Iterator[List[Frame]]:
+def tapped(world: World, wanted: Wanted, lost: bool = False) -> Iterator[list[Frame]]:
     """Such frames are kept in the list, and `lost` or sent on."""
-    kept: List[Frame] = []
+    kept: list[Frame] = []
     send = world.wire.send
 
     def seen(sender: Machine, to: str, body: Optional[Body]) -> None:

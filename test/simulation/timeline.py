@@ -1,5 +1,5 @@
 """Virtual time: what happens when, in one order that depends on nothing but the seed."""
-from typing import Any, Callable, List, Tuple
+from typing import Any, Callable
 
 
 class Timeline:
@@ -8,8 +8,8 @@ class Timeline:
     def __init__(self) -> None:
         self.now = 0.0
         # The last first. Under PyPy a third of what a heap takes.
-        self._due: List[float] = []
-        self._calls: List[Tuple[Callable[..., None], Tuple[Any, ...]]] = []
+        self._due: list[float] = []
+        self._calls: list[tuple[Callable[..., None], tuple[Any, ...]]] = []
 
     def at(self, when: float, call: Callable[..., None], *args: Any) -> None:
         due = self._due

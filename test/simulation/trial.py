@@ -1,6 +1,6 @@
 """One seed: a cluster drawn by chance, a storm of faults, then calm, in which everything must come right again."""
 from dataclasses import dataclass, field, replace
-from typing import Dict, List, Optional, Sequence, Tuple
+from typing import Optional, Sequence
 
 from simulation.drawn import profiles
 from simulation.drawn.faults import Storm
@@ -25,12 +25,12 @@ class Result:
     virtual_s: float
     steps: int
     frames: int
-    faults: Dict[str, int]
+    faults: dict[str, int]
     resets: int
-    takeovers: List[float] = field(default_factory=list)
-    codes: Dict[str, int] = field(default_factory=dict)
-    script: Tuple[Fault, ...] = ()
-    verdicts: Dict[str, int] = field(default_factory=dict, repr=False)      # judged by H1; not in the fingerprint
+    takeovers: list[float] = field(default_factory=list)
+    codes: dict[str, int] = field(default_factory=dict)
+    script: tuple[Fault, ...] = ()
+    verdicts: dict[str, int] = field(default_factory=dict, repr=False)      # judged by H1; not in the fingerprint
 
 
 def trial(seed: int, storm_s: float = 120.0, every_s: Optional[float] = None, timeout_s: float = 2.0,

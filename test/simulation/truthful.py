@@ -8,7 +8,7 @@ which is that of a lost link. It is judged two heartbeats later, once for each s
 The simulator has no daemons to exchange reports, so the leader is given them directly, and fence tests are current.
 """
 from dataclasses import replace
-from typing import TYPE_CHECKING, Dict, FrozenSet, Iterator, List, NamedTuple, Optional, Set, Tuple
+from typing import TYPE_CHECKING, Iterator, NamedTuple, Optional
 
 from simulation.hardware.ills import LOOK_S
 from sundog.core.ledger.devices import PoolDevices
@@ -30,13 +30,13 @@ _SLOWEST_CLOCK = 0.95
 
 class Hardware(NamedTuple):
     """What works. Hosts are named as nodes."""
-    hosts: FrozenSet[str]
-    electorate: FrozenSet[str]
-    votes: FrozenSet[str]                               # of the electorate: those that have the life that votes
-    cuts: FrozenSet[Tuple[str, str, str]] = frozenset()         # link, from, to
-    no_path: FrozenSet[Tuple[str, str]] = frozenset()           # quorum device, host
-    no_fence: FrozenSet[Tuple[str, str]] = frozenset()          # host to be fenced, host that cannot do it
-    not_ready: FrozenSet[Tuple[str, str]] = frozenset()         # group, host
+    hosts: frozenset[str]
+    electorate: frozenset[str]
+    votes: frozenset[str]                               # of the electorate: those that have the life that votes
+    cuts: frozenset[tuple[str, str, str]] = frozenset()         # link, from, to
+    no_path: frozenset[tuple[str, str]] = frozenset()           # quorum device, host
+    no_fence: frozenset[tuple[str, str]] = frozenset()          # host to be fenced, host that cannot do it
+    not_ready: frozenset[tuple[str, str]] = frozenset()         # group, host
 
 
 class Truthful:
@@ -44,7 +44,7 @@ class Truthful:
 
     def __init__(self, world: "World") -> None:
         self.world = world
-        self.verdicts: Dict[str, int] = {}
+        self.verdicts: dict[str, int] = {}
         self._state: object = None
         self._changed_at: Optional[float] = None        # None: this state has been judged
         self._every_s = world.cluster.timing.timeout_s / _LOOKS
@@ -91,7 +91,7 @@ class Truthful:
 
 # ---- the verdict
 
-def problems_of(world: "World", leader: "Machine") -> List[Problem]:
+def problems_of(world: "World", leader: "Machine") -> list[Problem]:
     node = leader.node
     now = leader.clock.read()
     assert node is not None
@@ -186,11 +186,11 @@ def _real_hardware(world: "World") -> Hardware:
                     frozenset(not_ready))
 
 
-def _survivors(world: "World", hardware: Hardware, failure: str, groups: List[str]) -> Set[str]:
+def _survivors(world: "World", hardware: Hardware, failure: str, groups: list[str]) -> set[str]:
     """Return the groups that some host with a majority could keep serving after that host, device or link fails."""
     hosts = hardware.hosts - {failure}
     links = [link for link in world.wire.qualities if link != failure]
-    found: Set[str] = set()
+    found: set[str] = set()
     for leader in sorted(hosts):
         heard = {host for host in hosts if host == leader or any(
             hardware.cuts.isdisjoint({(link, host, leader), (link, leader, host)}) for link in links)}

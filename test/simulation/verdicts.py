@@ -1,7 +1,7 @@
 """What the mutation check has found, as the page test/simulation/mutations/mutants.md: written and read here."""
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Dict, Mapping, Optional
+from typing import Mapping, Optional
 
 from simulation.mutations import MUTATIONS
 from simulation.mutations.mutation import Mutation, short
@@ -69,7 +69,7 @@ def _how(mutation: Mutation, verdict: Verdict) -> str:
     return verdict.where if verdict.rule else mutation.survives or "not explained yet"
 
 
-def read(path: Path) -> Dict[str, Verdict]:
+def read(path: Path) -> dict[str, Verdict]:
     """The verdicts of a page, by the names of its mutants; those of guards that are no more are left out."""
     if not path.exists():
         return {}

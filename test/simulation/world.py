@@ -4,7 +4,7 @@ Invariants are checked at every step (invariants.py); a breach raises Broken wit
 """
 from collections import deque
 from dataclasses import replace
-from typing import Callable, Deque, Dict, List, Optional, Set, Tuple
+from typing import Callable, Optional
 
 from simulation.cures import Cures
 from simulation.hardware.health import Health
@@ -39,25 +39,25 @@ class World(Looking):
 
     def __init__(self, seed: int = 0, timeout_s: float = 2.0, links: int = 2, drift: float = 0.02) -> None:
         super().__init__(seed, timeout_s, links, drift)
-        self.answers: Dict[str, effects.AnswerRequest] = {}
+        self.answers: dict[str, effects.AnswerRequest] = {}
         self.steps = self.runs = self.resets = self.forgotten = 0
-        self.failing: Set[Tuple[str, str, str]] = set()        # (machine key, group, "start" | "stop")
-        self.held: Set[Tuple[str, str]] = set()                 # (machine key, group): somebody sits in it there
+        self.failing: set[tuple[str, str, str]] = set()        # (machine key, group, "start" | "stop")
+        self.held: set[tuple[str, str]] = set()                 # (machine key, group): somebody sits in it there
         self.ills, self.cures = Ills(self), Cures(self)
         self.repairs = Repairs(self)
         self.strays = Strays(self)
         self.mirrors = Mirrors(self)
         self.slowness = 1.0                                     # of methods
-        self.takeovers: List[float] = []                        # power gone to online elsewhere, seconds
+        self.takeovers: list[float] = []                        # power gone to online elsewhere, seconds
         self.store_s = 0.0                                      # how long a daemon waits for what it stores
-        self.behind: Set[str] = set()                           # machines that do not get another configuration
-        self.codes: Dict[str, int] = {}                         # journal entries by code
-        self._dark: Dict[str, float] = {}                       # group -> when its owner's power went
+        self.behind: set[str] = set()                           # machines that do not get another configuration
+        self.codes: dict[str, int] = {}                         # journal entries by code
+        self._dark: dict[str, float] = {}                       # group -> when its owner's power went
         self.health: Optional[Health] = None                    # there in trials: liveness while faults go on
         self.said = 0
         self.last_said = ""
-        self.lanes: Optional[List[Line]] = None                 # the whole story, if wanted
-        self._story: Deque[Tuple[float, str, str]] = deque(maxlen=_STORY)
+        self.lanes: Optional[list[Line]] = None                 # the whole story, if wanted
+        self._story: deque[tuple[float, str, str]] = deque(maxlen=_STORY)
 
     def settle(self, within_s: float = 60.0) -> "World":
         """Switch on what is off, and run until every group that is wanted is online."""
@@ -94,7 +94,7 @@ class World(Looking):
         self.machines[key].power_off()
         return self
 
-    def boot(self, key: str, active: Tuple[str, ...] = ()) -> "World":
+    def boot(self, key: str, active: tuple[str, ...] = ()) -> "World":
         """Switch on; `active` groups were not stopped from coming up with the host."""
         self.machines[key].power_on(active)
         return self
@@ -131,7 +131,7 @@ class World(Looking):
             machine.later(back_in_s, machine.start_daemon)
         return self
 
-    def cut(self, one: str, *others: str, links: Tuple[str, ...] = (), one_way: bool = False) -> "World":
+    def cut(self, one: str, *others: str, links: tuple[str, ...] = (), one_way: bool = False) -> "World":
         """Cut `one` from the others, or from everybody."""
         for other in others or tuple(key for key in self.machines if key != one):
             self.wire.cut(one, other, links, one_way)
@@ -185,7 +185,7 @@ class World(Looking):
                 machine.power_on()
 
     def ask(self, op: str, group: str = "", node: str = "", at: str = "", digest: str = "",
-            names: Tuple[str, ...] = (), nodes: str = "", **more: object) -> str:
+            names: tuple[str, ...] = (), nodes: str = "", **more: object) -> str:
         """An operator's request at some node; returns the name under which `answers` will have the answer."""
         self.note(at or "operator", f"asks: {op} {group} {node}")
         if op == "clear":
@@ -241,14 +241,14 @@ class World(Looking):
     def method_fails(self, machine: Machine, group: str, method: str) -> bool:
         return (machine.key, group, method) in self.failing
 
-    def guarded(self, machine: Machine, node: Node, now: float, event: Event) -> List[Effect]:
+    def guarded(self, machine: Machine, node: Node, now: float, event: Event) -> list[Effect]:
         """One step of the core; that it raises anything is a breach of its contract."""
         if type(event) is Heard and type(event.body) is frames.Grant and machine.counts(event.body.sent_at):
             self.invariants.granted(machine, event.sender, event.body)
         if type(event) is Heard and event.body is not None and self.invariants.latest.forced is not None:
             self.invariants.generations.heard(machine, event.body)
         try:
-            wanted: List[Effect] = node.step(now, event)
+            wanted: list[Effect] = node.step(now, event)
         except Exception as error:  # noqa: BLE001
             raise Broken(f"crash: {machine.key}: the core raised {error!r} on {event}\n{self.story()}") from error
         self.invariants.probed(machine, now, node.leads_until)
@@ -314,13 +314,13 @@ class World(Looking):
             and (spreads or machine.timing == new.timing) \
             and machine.smf is not None and not replaced.intersection(self._held(machine))
 
-    def _held(self, machine: Machine) -> Set[str]:
+    def _held(self, machine: Machine) -> set[str]:
         """What is active there, or taken to be."""
         assert machine.smf is not None and machine.node is not None
         return {one.group for one in machine.node._agent.reports if one.state != "stopped"} \
             | {group for group in machine.smf.groups if machine.smf.is_active(group)}
 
-    def down(self, machine: Machine, groups: List[str]) -> None:
+    def down(self, machine: Machine, groups: list[str]) -> None:
         for group in groups:
             self._times["stopped", machine.key, group] = self.now
             self._dark.setdefault(group, self.now)

@@ -2,9 +2,9 @@
 import json
 import socketserver
 import threading
-from typing import Any, Callable, Dict, List, Optional
+from typing import Any, Callable, Optional
 
-Entry = Dict[str, Any]
+Entry = dict[str, Any]
 #: How a coordinator that sends no `cause` begins the reason of an aborted stop.
 GIVEN_UP = "its stop was given up: "
 
@@ -35,13 +35,13 @@ class Coordinator(socketserver.ThreadingUnixStreamServer):
                                  "candidates": [{"node": "n1", "verdict": "chosen"}]}
         self.quorum: Entry = {}
         self.by = ""
-        self.alone: Dict[str, str] = {}
-        self.entries: List[Entry] = []
-        self.answers: Dict[str, Entry] = {}     # by operation, in place of the usual one
-        self.asked: List[Entry] = []
+        self.alone: dict[str, str] = {}
+        self.entries: list[Entry] = []
+        self.answers: dict[str, Entry] = {}     # by operation, in place of the usual one
+        self.asked: list[Entry] = []
         self.on_request: Callable[[Entry], Optional[Entry]] = lambda request: None
         self.changed = threading.Condition()
-        self.changes: List[Entry] = []
+        self.changes: list[Entry] = []
         self.gone = False
 
     def becomes(self, **changes: Any) -> None:

@@ -7,7 +7,7 @@ import errno
 import socket
 from functools import lru_cache
 from itertools import cycle, islice
-from typing import Iterator, Tuple
+from typing import Iterator
 
 FIRST = 20000
 END = 32000
@@ -25,7 +25,7 @@ def can_bind(sock: socket.socket, address) -> bool:
 
 
 @lru_cache(maxsize=None)
-def own_block() -> Tuple[socket.socket, Iterator[int]]:
+def own_block() -> tuple[socket.socket, Iterator[int]]:
     """The socket reserves the block by its abstract name, until this process ends."""
     reservation = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
     for first in range(FIRST, END, BLOCK):

@@ -1,13 +1,13 @@
 """A host whose commands answer from a script of what real ones print."""
 from itertools import takewhile
 from pathlib import Path
-from typing import Any, Dict, List, Optional, Sequence, Tuple, Union
+from typing import Any, Optional, Sequence, Union
 
 from sundog.solaris.host import Host
 from sundog.solaris.run import Done
 
 #: (exit status, stdout, stderr); or several, one for each call, the last for all that follow. Status -9: not in time.
-Answer = Tuple[int, str, str]
+Answer = tuple[int, str, str]
 
 
 #: What a host says that has neither IPMP nor network profiles.
@@ -25,10 +25,10 @@ ORDINARY = {
 class Script:
     """`answers` by the command's words, beginning with its name without directory; the longest beginning wins."""
 
-    def __init__(self, answers: Dict[str, Union[Answer, List[Answer]]]) -> None:
+    def __init__(self, answers: dict[str, Union[Answer, list[Answer]]]) -> None:
         self.answers = answers
-        self.asked: List[str] = []
-        self.environments: Dict[str, List[str]] = {}    # of the commands that env(1) has run
+        self.asked: list[str] = []
+        self.environments: dict[str, list[str]] = {}    # of the commands that env(1) has run
 
     def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
         assert argv[0].startswith("/"), "commands are named by their absolute path"
@@ -50,7 +50,7 @@ class Script:
         return Done(tuple(argv), *answer, answer[0] == -9, 0.0)
 
 
-def host(**answers: Union[Answer, List[Answer]]) -> Tuple[Host, Script]:
+def host(**answers: Union[Answer, list[Answer]]) -> tuple[Host, Script]:
     """Underscores in a name stand for blanks: zpool_list=(0, "…", "")."""
     script = Script({name.replace("_", " "): answer for name, answer in answers.items()})
     return Host(script), script
@@ -72,7 +72,7 @@ def contract(number: int, fmri: str, *members: int) -> str:
             f"\taux:                   start\n")
 
 
-def alive(*pids: int) -> List[int]:
+def alive(*pids: int) -> list[int]:
     """Those that run; a zombie has left its contract."""
     stats = {pid: Path(f"/proc/{pid}/stat") for pid in pids}
     return [pid for pid, stat in stats.items() if stat.exists() and stat.read_text().split()[2] not in "ZX"]

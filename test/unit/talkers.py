@@ -2,7 +2,7 @@
 import socket
 import threading
 from contextlib import contextmanager
-from typing import Any, Callable, Iterator, List
+from typing import Any, Callable, Iterator
 
 Act = Callable[[socket.socket], None]
 
@@ -49,7 +49,7 @@ def page(body: bytes, status: str = "200 OK", *more: str) -> bytes:
 @contextmanager
 def server(act: Act, context: Any = None, port: int = 0) -> Iterator[int]:
     """The port of one; by TLS with an SSLContext. `port`: a certain one."""
-    open_lines: List[socket.socket] = []
+    open_lines: list[socket.socket] = []
 
     def serve(line: socket.socket) -> None:
         try:

@@ -2,7 +2,7 @@
 import ast
 import re
 from pathlib import Path
-from typing import Iterator, Tuple
+from typing import Iterator
 
 from sundog.cli.main import run
 from sundog.cli.parts import session
@@ -14,7 +14,7 @@ A_SEVERITY = re.compile(f"[\"']({'|'.join(SEVERITIES)})[\"']")
 CODE = re.compile(r"[A-Z][A-Z0-9]*(-[A-Z0-9]+)*")
 
 
-def said() -> Iterator[Tuple[str, str]]:
+def said() -> Iterator[tuple[str, str]]:
     """(code, severity) of every call or tuple that has both in that order, even where one of two is chosen."""
     for path in LIBRARY.rglob("*.py"):
         text = path.read_text(encoding="utf-8")

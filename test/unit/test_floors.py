@@ -2,7 +2,7 @@
 import ast
 from functools import lru_cache
 from pathlib import Path
-from typing import Iterator, List, NamedTuple, Tuple
+from typing import Iterator, NamedTuple
 
 import pytest
 
@@ -61,11 +61,11 @@ IMPURE = {"os", "io", "socket", "subprocess", "threading", "asyncio", "time", "r
 class Source(NamedTuple):
     """`imports`: line and name, also of those in functions and for type checks."""
     says_what_it_is: bool
-    imports: List[Tuple[int, str]]
+    imports: list[tuple[int, str]]
 
 
 @lru_cache(maxsize=None)
-def sources(top: Path) -> List[Path]:
+def sources(top: Path) -> list[Path]:
     return sorted(path for path in top.rglob("*.py") if "__pycache__" not in path.parts)
 
 
@@ -77,7 +77,7 @@ def read(path: Path) -> Source:
     return Source(not text.strip() or bool(ast.get_docstring(tree)), list(imports(path, tree)))
 
 
-def imports(path: Path, node: ast.AST) -> Iterator[Tuple[int, str]]:
+def imports(path: Path, node: ast.AST) -> Iterator[tuple[int, str]]:
     if isinstance(node, ast.Import):
         yield from ((node.lineno, alias.name) for alias in node.names)
     elif isinstance(node, ast.ImportFrom):

@@ -4,7 +4,6 @@ New code starts processes with sundog.solaris.run or sundog.solaris.process, whi
 """
 import ast
 import re
-from typing import Set
 
 import pytest
 
@@ -29,7 +28,7 @@ MAY_FORK = {
 NO_THREADED_DAEMON = ("cli/", "trial/", "failfast/")
 
 
-def forking_names(text: str) -> Set[str]:
+def forking_names(text: str) -> set[str]:
     names = set()
     for node in ast.walk(ast.parse(text)):
         if isinstance(node, ast.Import):

@@ -5,7 +5,7 @@ import subprocess
 import sys
 import typing
 from pathlib import Path
-from typing import Annotated, Any, List, NamedTuple, Optional, Tuple
+from typing import Annotated, Any, NamedTuple, Optional
 
 import pytest
 import yaml
@@ -110,10 +110,10 @@ def test_a_type_imports_no_driver_at_its_top(family: Family, name: str) -> None:
 
 class Many(NamedTuple):
     """Each shape that a parameter may have."""
-    paths: Annotated[Tuple[AbsPath, ...], "where"]
+    paths: Annotated[tuple[AbsPath, ...], "where"]
     level: Annotated[int, "how much"] = 3
     name: Annotated[Optional[Name], "who"] = None
-    others: Optional[Tuple[Field, ...]] = None
+    others: Optional[tuple[Field, ...]] = None
     plain: str = "as it is"
 
 
@@ -164,7 +164,7 @@ def test_nobody_else_asks_for_a_type_by_its_name() -> None:
     top = Path(RESOURCES.module("zpool").__file__).parents[1]
     names = {*RESOURCES.names(), *FENCES.names()} - {"ipmi"}        # a watchdog has a type of that name too
     quoted = re.compile(f"[\"']({'|'.join(names)})[\"']")
-    found: List[str] = []
+    found: list[str] = []
     for path in top.rglob("*.py"):
         text = path.read_text(encoding="utf-8")
         if path.parent.name == "resource" or not quoted.search(text):

@@ -3,7 +3,6 @@ import os
 import subprocess
 import sys
 from pathlib import Path
-from typing import List
 
 import click
 import pytest
@@ -31,7 +30,7 @@ def installed(top: Path) -> Path:
 
 
 @pytest.mark.parametrize("words", [["sundog", "--help"], ["sundog-resource", "zpool"]], ids=lambda words: words[0])
-def test_files_of_others_are_not_imported(tmp_path: Path, words: List[str]) -> None:
+def test_files_of_others_are_not_imported(tmp_path: Path, words: list[str]) -> None:
     top = installed(tmp_path / "host")
     version = "python{}.{}".format(*sys.version_info)
     here = tmp_path / "here"

@@ -6,7 +6,7 @@ import subprocess
 import sys
 import threading
 from pathlib import Path
-from typing import Any, Dict, Iterator, List
+from typing import Any, Iterator
 
 import pytest
 
@@ -22,14 +22,14 @@ REFUSED = {"ok": False, "error": "group web runs on n2", "remedy": "sundog group
 
 class Coordinator(socketserver.ThreadingUnixStreamServer):
     daemon_threads = True
-    permit: Dict[str, Any] = GRANTED
-    told: Dict[str, Any] = {"ok": True}
+    permit: dict[str, Any] = GRANTED
+    told: dict[str, Any] = {"ok": True}
 
     def __init__(self, path: str) -> None:
         super().__init__(path, Conversation)
-        self.asked: List[Dict[str, Any]] = []
+        self.asked: list[dict[str, Any]] = []
 
-    def outcomes(self) -> List[Dict[str, Any]]:
+    def outcomes(self) -> list[dict[str, Any]]:
         return [request for request in self.asked if request["op"] == "outcome"]
 
 
@@ -60,7 +60,7 @@ def called(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("sundog.resource.exec.SHELL", "/bin/sh")
 
 
-def words(tmp_path: Path, start: str = "", stop: str = "") -> List[str]:
+def words(tmp_path: Path, start: str = "", stop: str = "") -> list[str]:
     return ["group=web", "resource=app", f"start={start or '/bin/touch ' + str(tmp_path / 'up')}", f"stop={stop}",
             "probe=", "timeout=", "user=", "oneshot=true"]
 
@@ -87,7 +87,7 @@ def test_a_start_without_a_permit_does_nothing_and_says_why(coordinator: Coordin
 
 
 @pytest.mark.parametrize("answer", [{"ok": "true", "epoch": 1, "force": True, "why": ""}, {}, {"ok": 1}])
-def test_only_a_plain_yes_is_a_permit(coordinator: Coordinator, tmp_path: Path, answer: Dict[str, Any]) -> None:
+def test_only_a_plain_yes_is_a_permit(coordinator: Coordinator, tmp_path: Path, answer: dict[str, Any]) -> None:
     coordinator.permit = answer
     assert method.main(["exec", "start", *words(tmp_path)], str(tmp_path / "control")) == 95
     assert not (tmp_path / "up").exists()
@@ -105,7 +105,7 @@ def test_without_a_coordinator_a_start_is_tried_again_and_a_stop_works(tmp_path:
 
 
 def test_a_start_waits_for_a_coordinator_that_comes_back(tmp_path: Path) -> None:
-    result: List[int] = []
+    result: list[int] = []
     control = tmp_path / "control"
     thread = threading.Thread(target=lambda: result.append(
         method.main(["exec", "start", *words(tmp_path)], str(control))))
@@ -177,7 +177,7 @@ def test_the_group_itself_asks_and_tells(coordinator: Coordinator, tmp_path: Pat
                                        ["teapot", "start", "group=web"], ["exec", "start", "start=%ZZ"],
                                        ["exec", "start", "nonsense"], ["exec", "brew"], []])
 def test_wrong_parameters_are_a_matter_for_a_human(coordinator: Coordinator, tmp_path: Path,
-                                                   arguments: List[str]) -> None:
+                                                   arguments: list[str]) -> None:
     assert method.main(arguments, str(tmp_path / "control")) == 96
 
 
@@ -188,7 +188,7 @@ def test_wrong_parameters_are_a_matter_for_a_human(coordinator: Coordinator, tmp
     (["group", "probe"], 96, "there is no resource type 'group'"),
     (["zpool", "probe", "pool=x"], 1, "zpool is broken")])
 def test_a_probe_by_hand_says_why_it_cannot_tell_the_state(
-        tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str], arguments: List[str],
+        tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str], arguments: list[str],
         status: int, said: str) -> None:
     def broken(*_: Any) -> None:
         raise SundogError("zpool is broken")

@@ -5,14 +5,14 @@ from collections import defaultdict
 from graphlib import TopologicalSorter
 from os.path import commonprefix
 from pathlib import Path
-from typing import Dict, Iterator, Set, Tuple
+from typing import Iterator
 
 TOP = Path(__file__).parents[2]
 LIB = TOP / "lib"
-Place = Tuple[str, ...]
+Place = tuple[str, ...]
 
 
-def imported(text: bytes) -> Iterator[Tuple[str, str]]:
+def imported(text: bytes) -> Iterator[tuple[str, str]]:
     """Each name with its module, also those in functions: one of the two is a file."""
     for statement in re.findall(rb"(?m)^ *(from sundog\S* import (?:\([^)]*\)|.*)|import sundog.*)", text):
         node = ast.parse(statement).body[0]
@@ -30,7 +30,7 @@ def room(file: Place, beside: Place) -> Place:
 def test_no_arrow_runs_back_between_the_files_and_folders_of_any_folder() -> None:
     places = (path.relative_to(LIB).parts for path in (LIB / "sundog").rglob("*.py"))
     files = {".".join(file).removesuffix(".py").removesuffix(".__init__"): file for file in places}
-    arrows: Dict[Place, Set[Place]] = defaultdict(set)
+    arrows: dict[Place, set[Place]] = defaultdict(set)
     for file in files.values():
         for name, module in imported(LIB.joinpath(*file).read_bytes()):
             other = files.get(name) or files[module]

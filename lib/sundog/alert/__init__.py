@@ -10,7 +10,7 @@ It may have `conflict(keys)`, what is wrong with the keys given together; `hint(
 set to; `keeps_alerts_open(p)`, if its receiver needs the end of each alert; `LONGEST_SEND_S`, if `send` may take longer
 than usual; and `SHOWS_STATE`, if it gets the cluster's state and no incidents.
 """
-from typing import Any, List, Mapping, NamedTuple, Optional, Tuple
+from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.errors import SundogError
 from sundog.kinds import ALERTS
@@ -54,7 +54,7 @@ class Message(NamedTuple):
     cluster: str
     incident: str                       # its id; a problem has a new one each time that it occurs
     number: int
-    kinds: Tuple[str, ...]              # as sundog.incident.words.KINDS, or DEGRADED, UNKNOWN or PING
+    kinds: tuple[str, ...]              # as sundog.incident.words.KINDS, or DEGRADED, UNKNOWN or PING
     severity: str                       # notice, warning or error
     headline: str                       # one line, of printable characters
     text: str
@@ -102,14 +102,14 @@ class Message(NamedTuple):
         return f"{self.level.upper()}: [{self.cluster}] {self.headline}"
 
     @property
-    def groups(self) -> List[str]:
+    def groups(self) -> list[str]:
         return self._named("group")
 
     @property
-    def nodes(self) -> List[str]:
+    def nodes(self) -> list[str]:
         return self._named("node")
 
-    def _named(self, key: str) -> List[str]:
+    def _named(self, key: str) -> list[str]:
         return sorted(one[key] for one in (*self.facts[f"{key}s"], self.facts.get("finding")) if one and one[key])
 
     def as_json(self) -> Mapping[str, Any]:
@@ -133,7 +133,7 @@ def send(type_name: str, params: Any, message: Message) -> None:
     ALERTS.module(type_name).send(params, message)
 
 
-def lacks(type_name: str, params: Any) -> List[str]:
+def lacks(type_name: str, params: Any) -> list[str]:
     """What this host lacks to send it: packages, and files with passwords."""
     from sundog.link.key import password_of
     from sundog.monitor.parts.words import Secret

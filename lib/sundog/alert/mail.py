@@ -1,7 +1,7 @@
 """mail: by SMTP (RFC 5321), or through the host's sendmail command."""
 import contextlib
 import os
-from typing import TYPE_CHECKING, Annotated, Any, Dict, List, Mapping, NamedTuple, Optional, Set, Tuple
+from typing import TYPE_CHECKING, Annotated, Any, Mapping, NamedTuple, Optional
 
 from sundog.alert import Message, Partly, Refused
 from sundog.alert.parts.tls import Certificate, context, reason
@@ -27,7 +27,7 @@ _SMTP_KEYS = ("server", "port", "tls", "certificate", "user", "password_file", "
 #: The enhanced status code by which Microsoft 365 refuses every login with a password.
 _PASSWORDS_DISABLED = b"5.7.139"
 #: The recipients who already have a message, while a greylisting server defers the others.
-_DELIVERED: Dict[Any, Set[str]] = {}
+_DELIVERED: dict[Any, set[str]] = {}
 
 
 class Recipient(Field):
@@ -70,7 +70,7 @@ class SendmailPath(AbsPath):
 
 
 class Params(NamedTuple):
-    to: Annotated[Tuple[Recipient, ...], "the recipients"]
+    to: Annotated[tuple[Recipient, ...], "the recipients"]
     server: Annotated[Host, "the mail server"] = Host("localhost")
     port: Annotated[Optional[Port], "its TCP port", "25; 465 with `tls: direct`, 587 with `user`"] = None
     tls: Annotated[Optional[MailTls], "speak TLS, from the beginning or after a greeting",
@@ -180,7 +180,7 @@ def _connect(p: Params, confirmation_s: float) -> "Client":
     return server
 
 
-def _explain(p: Params, error: Exception, secrets: List[str], is_partly_delivered: bool) -> SundogError:
+def _explain(p: Params, error: Exception, secrets: list[str], is_partly_delivered: bool) -> SundogError:
     import smtplib
     import ssl
 

@@ -1,5 +1,5 @@
 """patlite: a PATLITE signal tower shows the state of the cluster, set by a PNS command over TCP or by HTTP."""
-from typing import Annotated, Any, List, NamedTuple, Optional, Tuple
+from typing import Annotated, Any, NamedTuple, Optional
 
 from sundog.alert import ANSWER_S, Message
 from sundog.config.fields import Word
@@ -54,9 +54,9 @@ def conflict(keys: Any) -> str:
     return "a light shows every state, so it takes no when" if "when" in keys else ""
 
 
-def pattern(p: Params, message: Message) -> Tuple[int, ...]:
+def pattern(p: Params, message: Message) -> tuple[int, ...]:
     """Five tiers and the buzzer. Those not named are left alone, so that two clusters can share a tower."""
-    tiers: List[int] = []
+    tiers: list[int] = []
     for tier in Lamp.allowed[:-1]:
         shows = [severity for severity, lamp in zip(_SEVERITIES, (p.down, p.degraded, p.well)) if lamp == tier]
         lit = message.is_test or message.severity in shows
@@ -71,7 +71,7 @@ def send(p: Params, message: Message) -> None:
         raise SundogError(f"the light at {p.server} cannot be set: {error.strerror or error}") from None
 
 
-def _by_pns(p: Params, wanted: Tuple[int, ...]) -> None:
+def _by_pns(p: Params, wanted: tuple[int, ...]) -> None:
     import socket
     with socket.create_connection((p.server, int(p.port or 10000)), ANSWER_S) as line:
         line.sendall(_PRODUCTS[p.model] + b"S\0" + len(wanted).to_bytes(2, "big") + bytes(wanted))
@@ -82,7 +82,7 @@ def _by_pns(p: Params, wanted: Tuple[int, ...]) -> None:
         raise SundogError(f"{p.server} does not answer as a PATLITE tower", "check its port, and that PNS uses TCP")
 
 
-def _by_http(p: Params, wanted: Tuple[int, ...]) -> None:
+def _by_http(p: Params, wanted: tuple[int, ...]) -> None:
     from sundog.alert.parts import http, quoting
     host = f"[{p.server}]" if ":" in p.server else p.server
     port = f":{p.port}" if p.port else ""

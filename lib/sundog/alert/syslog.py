@@ -10,7 +10,7 @@ import contextlib
 import syslog
 import threading
 from collections import deque
-from typing import Annotated, Callable, Deque, Mapping, NamedTuple, Tuple, Union
+from typing import Annotated, Callable, Mapping, NamedTuple, Union
 
 from sundog.alert import Message
 from sundog.config.fields import Word
@@ -21,7 +21,7 @@ MOST = 1000
 PRIORITIES = {"info": syslog.LOG_INFO, "notice": syslog.LOG_NOTICE, "warning": syslog.LOG_WARNING,
               "error": syslog.LOG_ERR}
 
-Line = Tuple[int, str]
+Line = tuple[int, str]
 TITLE = "syslog"
 EXAMPLE = "{type: syslog, facility: local3}"
 
@@ -48,7 +48,7 @@ class Syslog:
     def __init__(self, send: Callable[[int, str], None] = syslog.syslog, most: int = MOST) -> None:
         self._send = send
         self._most = most
-        self._waiting: Deque[Line] = deque()
+        self._waiting: deque[Line] = deque()
         self._lost = 0
         self._more = threading.Condition()
         syslog.openlog("sundog", 0, syslog.LOG_DAEMON)

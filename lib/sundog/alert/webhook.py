@@ -2,7 +2,7 @@
 import json
 import re
 import time
-from typing import TYPE_CHECKING, Annotated, Any, List, Mapping, NamedTuple, Optional
+from typing import TYPE_CHECKING, Annotated, Any, Mapping, NamedTuple, Optional
 
 from sundog.alert import Message, Refused, RetryLater
 from sundog.alert.parts.tls import Certificate
@@ -83,7 +83,7 @@ def _post(p: Params, body: Any) -> "Response":
     return response
 
 
-def _bodies(p: Params, message: Message) -> List[Any]:
+def _bodies(p: Params, message: Message) -> list[Any]:
     """Return the JSON of each request to send."""
     from sundog.alert.parts import chat, pagerduty
     if p.format == "alertmanager":
@@ -96,7 +96,7 @@ def _bodies(p: Params, message: Message) -> List[Any]:
     return [chats[p.format](message)]
 
 
-def _alertmanager_bodies(p: Params, message: Message) -> List[Any]:
+def _alertmanager_bodies(p: Params, message: Message) -> list[Any]:
     from sundog.alert.parts import alertmanager
     # A problem has the same key each time, so even its first message may find an earlier alert that still fires.
     if not message.number and not message.problem:

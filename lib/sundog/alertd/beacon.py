@@ -1,5 +1,5 @@
 """An alert that is sent again and again, and never queued: the state for a light, or a ping."""
-from typing import Any, Dict, Optional
+from typing import Any, Optional
 
 from sundog.alert import Message
 from sundog.alertd.outlet import Outlet, pause_after, say
@@ -64,7 +64,7 @@ class Beacon:
             self._failures = 0
             self._error = ""
 
-    def report(self, now: float) -> Dict[str, Any]:
+    def report(self, now: float) -> dict[str, Any]:
         error = self.outlet.overdue(self.alert) or self._error
         return {"waiting": 0, "held": 0, "oldest_s": 0.0, "failing": bool(error), "error": error,
                 "able": self._message is not None and not self._is_blind and not error}

@@ -1,6 +1,6 @@
 """Delivers the queued messages of one alert: in order, within its rate limit, and when it is this node's turn."""
 from dataclasses import dataclass
-from typing import Any, Collection, Dict, List, Mapping, Optional, Set
+from typing import Any, Collection, Mapping, Optional
 
 from sundog import alert
 from sundog.alert import Message
@@ -39,14 +39,14 @@ class Channel:
         self.repeats = repeats
         self._queue = queue
         self._deliveries = deliveries
-        self._progress: Dict[Item, _Progress] = {}
-        self._sending: Dict[str, Item] = {}
+        self._progress: dict[Item, _Progress] = {}
+        self._sending: dict[str, Item] = {}
         self._failures = 0
         self._retry_at = 0.0
         self._paused_until = min(max([0.0, *(item.paused_until for item in self.items())]), now + LONGEST_PAUSE_S)
         self.has_claim = False
 
-    def items(self) -> List[Item]:
+    def items(self) -> list[Item]:
         return self._queue.items(self.alert.name)
 
     def reconfigure(self, one: Alert) -> None:
@@ -118,8 +118,8 @@ class Channel:
 
     def _review(self, now: float) -> None:
         """Apply the rate limit and the age limit. The newest comes first, because it replaces a held message."""
-        later: Set[str] = set()
-        kept: Dict[Item, _Progress] = {}
+        later: set[str] = set()
+        kept: dict[Item, _Progress] = {}
         for item in reversed(self.items()):
             message = item.message
             progress = self._progress.get(item, _Progress())
@@ -197,7 +197,7 @@ class Channel:
         self.outlet.start(self.alert, [self._worded(item) for item in batch],
                           self._worded(ready[-1]) if is_suspect else None)
 
-    def _ready(self, duty: Duty, now: float) -> List[Item]:
+    def _ready(self, duty: Duty, now: float) -> list[Item]:
         if self.outlet.is_busy or not duty.is_settled(now) or now < max(self._retry_at, self._paused_until):
             return []
         waits_s = {is_problem: duty.wait_s(self.alert.name, is_problem) for is_problem in (False, True)}
@@ -216,7 +216,7 @@ class Channel:
             message = message._replace(headline=f"{message.headline} (and {missed} times more since it was told last)")
         return message
 
-    def report(self, now: float) -> Dict[str, Any]:
+    def report(self, now: float) -> dict[str, Any]:
         free_since = [one.free_since for one in self._progress.values() if one.free_since is not None]
         overdue = self.outlet.overdue(self.alert)
         error = overdue or next((item.error for item in self._progress if item.error), "")
@@ -225,10 +225,10 @@ class Channel:
                 "claimed": self.has_claim or (self.outlet.is_busy and not overdue), "paused": now < self._paused_until}
 
 
-def _first_batch(ready: List[Item]) -> List[Item]:
+def _first_batch(ready: list[Item]) -> list[Item]:
     """End before a message that the rate limit may hold once those ahead of it are delivered."""
-    batch: List[Item] = []
-    told: Set[str] = set()
+    batch: list[Item] = []
+    told: set[str] = set()
     for item in ready[:_BATCH]:
         if can_repeat(item.message) and not told.isdisjoint(subjects(item.message)):
             break

@@ -4,7 +4,7 @@ Nodes compare these records, and so need no common clock: each delivery about a 
 the last one that its sender knew.
 """
 import os
-from typing import Any, Collection, Dict, NamedTuple, Optional
+from typing import Any, Collection, NamedTuple, Optional
 
 from sundog.alert import Message
 from sundog.alertd.files import parse_rows, read_object, write_object
@@ -62,7 +62,7 @@ class Deliveries:
         self._is_saved = self._is_saved or write_object(self._path, self.records)
 
 
-def _parse(alerts: Any) -> Dict[str, Dict[str, Delivery]]:
+def _parse(alerts: Any) -> dict[str, dict[str, Delivery]]:
     def delivery(row: Any) -> Delivery:
         serial, state, number, resolved = row
         return Delivery(int(serial), str(state), int(number), bool(resolved))

@@ -5,7 +5,7 @@ a message, unless that one is known to be unable. Then it claims the alert in it
 others, and sends if nobody else has a claim. Of two nodes that claim at once, at least one sees the other's claim.
 A claim counts only while its node's reports are fresh. Where a node cannot be asked, a message may go out twice.
 """
-from typing import Any, Dict, List, Mapping, NamedTuple, Optional
+from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.alertd import report
 
@@ -39,9 +39,9 @@ class Peer(NamedTuple):
 class Duty:
     def __init__(self, now: float) -> None:
         self.me = ""
-        self._line: List[str] = []
-        self._others: List[str] = []
-        self._peers: Dict[str, Peer] = {}
+        self._line: list[str] = []
+        self._others: list[str] = []
+        self._peers: dict[str, Peer] = {}
         self._has_leader = False
         # What an earlier process left in the queue may have been sent by another node since.
         self._held_until = now + 2 * ELECTION_S
@@ -59,7 +59,7 @@ class Duty:
             self._held_until = now + ELECTION_S
         self._has_leader = bool(leader)
 
-    def hear(self, asked: List[str], answer: Mapping[str, Any], now: float) -> None:
+    def hear(self, asked: list[str], answer: Mapping[str, Any], now: float) -> None:
         """Take the answer of `alert-receipts`."""
         reports = answer.get("reports", {})
         for node in asked:
@@ -68,13 +68,13 @@ class Duty:
     def is_settled(self, now: float) -> bool:
         return now >= self._held_until
 
-    def others(self) -> List[str]:
+    def others(self) -> list[str]:
         return self._others
 
-    def ahead(self) -> List[str]:
+    def ahead(self) -> list[str]:
         return self._line[:self._line.index(self.me)] if self._line else []
 
-    def watched(self) -> List[str]:
+    def watched(self) -> list[str]:
         busy = [name for name, peer in self._peers.items() if peer.report is not None and peer.works
                 and any(_is_busy(channel) for channel in peer.report["channels"].values())]
         return sorted({*self._line[:_WATCHED], *busy} - {self.me})
@@ -91,7 +91,7 @@ class Duty:
             return 0.0 if peer.is_older and is_problem else BLIND_TURN_S
         return TURN_S if peer.works and not peer.channel(alert).get("failing") else 0.0
 
-    def rivals(self, alert: str, now: float) -> List[str]:
+    def rivals(self, alert: str, now: float) -> list[str]:
         """The nodes that claim the alert, or whose receiver has asked for a pause."""
         return [name for name, peer in self._peers.items()
                 if now - peer.asked_at < STALE_S and _is_busy(peer.channel(alert))]

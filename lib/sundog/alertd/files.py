@@ -2,7 +2,7 @@
 import contextlib
 import json
 import os
-from typing import Any, Callable, Dict, TypeVar
+from typing import Any, Callable, TypeVar
 
 from sundog.config.install import beside, write_whole
 
@@ -14,7 +14,7 @@ MALFORMED = (ValueError, TypeError, LookupError, AttributeError, OverflowError, 
 Row = TypeVar("Row")
 
 
-def read_object(path: str) -> Dict[str, Any]:
+def read_object(path: str) -> dict[str, Any]:
     """Return the JSON object in a file; an empty one if the file is missing or damaged."""
     try:
         with open(path, "rb") as file:
@@ -28,7 +28,7 @@ def _refuse_constant(name: str) -> float:
     raise ValueError(f"{name} is no number")
 
 
-def parse_rows(rows: Any, parse: Callable[[Any], Row]) -> Dict[str, Row]:
+def parse_rows(rows: Any, parse: Callable[[Any], Row]) -> dict[str, Row]:
     """Parse each value of a JSON object, and leave out those that are malformed."""
     parsed = {}
     for name, row in rows.items() if isinstance(rows, dict) else ():

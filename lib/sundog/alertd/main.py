@@ -2,7 +2,7 @@
 import contextlib
 import os
 import sys
-from typing import Any, List, Optional
+from typing import Any, Optional
 
 from sundog.alertd.messages import is_for as is_for
 from sundog.alertd.outlet import say as say
@@ -27,7 +27,7 @@ class InForce:
 
     def __init__(self, path: str) -> None:
         self._path = path
-        self._seen: List[Any] = []
+        self._seen: list[Any] = []
         self._cluster: Optional[Cluster] = None
 
     def __call__(self) -> Optional[Cluster]:

@@ -1,6 +1,6 @@
 """Builds the messages about incidents and problems, and decides which alerts get them. Pure."""
 import hashlib
-from typing import Any, Dict, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import alert
 from sundog.alert import Message
@@ -92,7 +92,7 @@ def is_for(one: Alert, message: Message) -> bool:
     return wanted and (not one.groups or not set(message.groups).isdisjoint(one.groups))
 
 
-def _plain_facts(name: str, headline: str, began: float, ended: Optional[float]) -> Dict[str, Any]:
+def _plain_facts(name: str, headline: str, began: float, ended: Optional[float]) -> dict[str, Any]:
     """The keys of an incident, so that a receiver can read every message in the same way."""
     end = "" if ended is None else instant(ended)
     incident = Incident(name, instant(began), end, end or instant(began), False, "", (), (), "", False, False, ())

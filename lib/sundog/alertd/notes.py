@@ -5,7 +5,7 @@ to leave out old history when alertd starts.
 """
 import json
 import os
-from typing import Any, Dict, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
+from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.alertd.files import parse_rows, read_object, write_object
 from sundog.alertd.messages import Due, closing_message, digest, incident_message
@@ -28,13 +28,13 @@ class Note(NamedTuple):
     at: float                           # when that was, or when the incident was first seen
     messages: int = 0                   # how many were due so far
     opened: Optional[Mapping[str, Any]] = None          # `headline` and `groups`, while the last one is unresolved
-    only: Optional[List[str]] = None    # the alerts that the next message is for; None: all
+    only: Optional[list[str]] = None    # the alerts that the next message is for; None: all
 
 
 class Present(NamedTuple):
     """What tells the age of an entry."""
     reading: Optional[Reading]          # of the cluster's monotonic clock
-    walls: Tuple[float, ...]            # the wall clock now and at the previous look, as it may have been set since
+    walls: tuple[float, ...]            # the wall clock now and at the previous look, as it may have been set since
 
     def is_old(self, incident: Incident) -> bool:
         clock, shown = incident.entries[-1].get("clock", (None, 0.0))
@@ -53,12 +53,12 @@ class Notes:
         if not os.path.exists(self._path):
             earlier = read_object(os.path.join(folder, EARLIER_FILE))
             self._notes = parse_rows(earlier, lambda row: _parse_earlier(row, now, wall))
-        self.states: Dict[str, str] = {}
-        self.late: Set[str] = set()
-        self.unresolved: List[Incident] = []
-        self._changed: Dict[str, Incident] = {}                 # those whose state differs from their note
-        self._quiet_since: Dict[str, Tuple[Any, float]] = {}    # for each of them: its last entry, and since when
-        self._vanished: Set[str] = set()
+        self.states: dict[str, str] = {}
+        self.late: set[str] = set()
+        self.unresolved: list[Incident] = []
+        self._changed: dict[str, Incident] = {}                 # those whose state differs from their note
+        self._quiet_since: dict[str, tuple[Any, float]] = {}    # for each of them: its last entry, and since when
+        self._vanished: set[str] = set()
 
     def follow(self, found: Sequence[Incident], now: float, present: Present) -> None:
         """Take the whole history."""
@@ -155,7 +155,7 @@ def _is_unresolved(incident: Incident) -> bool:
     return not words.kinds(incident).isdisjoint((words.AWAY, words.HOST_LOST))
 
 
-def _summary(incident: Incident) -> Dict[str, Any]:
+def _summary(incident: Incident) -> dict[str, Any]:
     return {"headline": words.headline(incident), "groups": [one.group for one in incident.groups]}
 
 

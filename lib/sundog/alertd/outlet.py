@@ -1,7 +1,7 @@
 """The thread in which one alert sends, so that a server that hangs holds up no other alert."""
 import threading
 from collections import deque
-from typing import Callable, Deque, List, NamedTuple, Optional, Sequence
+from typing import Callable, NamedTuple, Optional, Sequence
 
 from sundog import alert
 from sundog.alert import Message
@@ -57,7 +57,7 @@ class Outlet:
         self._clock = clock
         self._wake = wake
         self._thread: Optional[threading.Thread] = None
-        self._outcomes: Deque[Outcome] = deque()
+        self._outcomes: deque[Outcome] = deque()
         self._attempt_at = 0.0
         self._is_done = True
 
@@ -91,7 +91,7 @@ class Outlet:
         self._outcomes.append(outcome)
         return outcome
 
-    def take_outcomes(self) -> List[Outcome]:
+    def take_outcomes(self) -> list[Outcome]:
         return [self._outcomes.popleft() for _ in range(len(self._outcomes))]
 
     @property

@@ -1,7 +1,7 @@
 """Decides which problems of the cluster's health are sent, and when their end is. It only forwards `problems`."""
 import os
 from collections import Counter
-from typing import Any, Dict, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
+from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.alert import problem_key
 from sundog.alertd.files import parse_rows, read_object, write_object
@@ -41,12 +41,12 @@ class Problems:
         self._path = os.path.join(folder, FILE)
         self._opened = parse_rows(read_object(self._path), _parse)
         self._saved = dict(self._opened)
-        self._gone_since: Dict[str, float] = {}
-        self._excused_at: Dict[str, float] = {}                 # when it was last planned, or left to an incident
-        self._flaps: Dict[str, Tuple[int, float]] = {}          # how often it has ended lately, and when last
+        self._gone_since: dict[str, float] = {}
+        self._excused_at: dict[str, float] = {}                 # when it was last planned, or left to an incident
+        self._flaps: dict[str, tuple[int, float]] = {}          # how often it has ended lately, and when last
 
     def due(self, cluster: Cluster, status: Mapping[str, Any], unresolved: Sequence[Incident], now: float,
-            wall: float) -> List[Due]:
+            wall: float) -> list[Due]:
         """Without a leader the list of problems is incomplete, and the loss of quorum is an incident."""
         if not status["leader"] or "problems" not in status:
             self._gone_since.clear()
@@ -67,7 +67,7 @@ class Problems:
         return [*due, *self._resolve(cluster, now, wall)]
 
     @property
-    def ending(self) -> Dict[str, str]:
+    def ending(self) -> dict[str, str]:
         """The present state of the problems that are gone, and whose end is not due yet."""
         return dict.fromkeys(self._gone_since, RESOLVED)
 
@@ -109,7 +109,7 @@ class _View:
         self._critical_groups = {one.get("group") for one in problems if one["severity"] == "critical"} - {None}
         self._lost = {one.node for incident in unresolved for one in incident.nodes if not one.back}
         self._troubled = {one.group for incident in unresolved if not incident.ended for one in incident.groups}
-        self._bad_hosts: Set[str] = {incident.finding.node for incident in unresolved if incident.finding}
+        self._bad_hosts: set[str] = {incident.finding.node for incident in unresolved if incident.finding}
 
     def is_excused(self, problem: Problem) -> bool:
         if problem.get("planned") or problem["code"] in _NEVER_SENT:
@@ -146,7 +146,7 @@ def _has_lasted(problem: Problem, unexcused_s: float) -> bool:
 
 def _summaries(cluster: Cluster, opened: Mapping[str, Opened]) -> Iterator[Problem]:
     """One problem of the cluster for each code that has too many."""
-    rest: Dict[str, List[Problem]] = {}
+    rest: dict[str, list[Problem]] = {}
     for one in opened.values():
         if one.summarised:
             rest.setdefault(one.problem["code"], []).append(one.problem)
@@ -156,7 +156,7 @@ def _summaries(cluster: Cluster, opened: Mapping[str, Opened]) -> Iterator[Probl
                "remedy": "'sundog health' lists them all"}
 
 
-def _audience(cluster: Cluster, opened: Opened) -> Optional[List[str]]:
+def _audience(cluster: Cluster, opened: Opened) -> Optional[list[str]]:
     return [name for name, one in cluster.alerts.items() if one.groups] if opened.summarised else None
 
 

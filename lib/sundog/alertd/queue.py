@@ -6,7 +6,7 @@ import contextlib
 import os
 import re
 from dataclasses import dataclass
-from typing import Any, Dict, List, Mapping, Optional
+from typing import Any, Mapping, Optional
 
 from sundog.alert import STATE, Message
 from sundog.alertd import repeats
@@ -46,15 +46,15 @@ class Queue:
 
     def __init__(self, folder: str, now: float) -> None:
         self._folder = folder
-        self._items: Dict[str, Dict[str, Item]] = {}            # by alert and key, the oldest first
-        self._unwritten: Dict[str, Item] = {}
-        self._obsolete: List[str] = []
+        self._items: dict[str, dict[str, Item]] = {}            # by alert and key, the oldest first
+        self._unwritten: dict[str, Item] = {}
+        self._obsolete: list[str] = []
         self._last_number = 0
-        self.damaged: List[str] = []                            # the files that could not be read
+        self.damaged: list[str] = []                            # the files that could not be read
         self._load(now)
 
     def _load(self, now: float) -> None:
-        names: List[str] = []
+        names: list[str] = []
         with contextlib.suppress(OSError):
             names = os.listdir(self._folder)
         for number, name in sorted((int(match[1]), match[0]) for match in map(_FILE_NAME.fullmatch, names) if match):
@@ -97,7 +97,7 @@ class Queue:
     def find(self, alert: str, key: str) -> Optional[Item]:
         return self._items.get(alert, {}).get(key)
 
-    def items(self, alert: str = "") -> List[Item]:
+    def items(self, alert: str = "") -> list[Item]:
         """Those of an alert, or all, the oldest first."""
         return [item for name in ([alert] if alert else self._items) for item in self._items.get(name, {}).values()]
 
@@ -124,7 +124,7 @@ class Queue:
         return not self._unwritten
 
 
-def summary(folder: str, alerts: Mapping[str, Alert]) -> List[Dict[str, Any]]:
+def summary(folder: str, alerts: Mapping[str, Alert]) -> list[dict[str, Any]]:
     """Each alert with the messages that wait in the files of this node, and why. `keys` names them."""
     now = SteadyClock(folder).now()
     queue = Queue(folder, now)

@@ -3,7 +3,7 @@
 Such a node sends what still waited here when this node is lost, and drops its own message when this one has sent it.
 """
 import os
-from typing import Any, Dict, Iterable, Optional
+from typing import Any, Iterable, Optional
 
 from sundog.alertd.files import MALFORMED, read_object, write_object
 from sundog.alertd.messages import digest
@@ -13,7 +13,7 @@ FILE = "receipts"
 MOST = 200
 
 #: Incident -> `news`, `at` by the wall clock, the `alerts` that have it, and those for which it is still `waiting`.
-Told = Dict[str, Dict[str, Any]]
+Told = dict[str, dict[str, Any]]
 
 
 def read(folder: str) -> Told:
@@ -45,7 +45,7 @@ def delivered_state(told: Told, incident: str, alert: str) -> Optional[str]:
     return digest(receipt["news"])
 
 
-def _updated(incident: str, receipt: Dict[str, Any], queue: Queue) -> Dict[str, Any]:
+def _updated(incident: str, receipt: dict[str, Any], queue: Queue) -> dict[str, Any]:
     """An alert is in `alerts` only when it waits no more, or two nodes would each leave the message to the other."""
     waiting = [alert for alert in receipt["waiting"] if queue.find(alert, incident)]
     return {**receipt, "waiting": waiting, "alerts": sorted({*receipt["alerts"], *receipt["waiting"]} - set(waiting))}

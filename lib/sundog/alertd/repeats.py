@@ -4,7 +4,7 @@ That is the first message of an incident that is already resolved, if the last m
 said the same: "db serves again on n1", once more. Whatever opens or closes something is never held.
 """
 import os
-from typing import Any, Dict, FrozenSet, NamedTuple, Optional
+from typing import Any, NamedTuple, Optional
 
 from sundog.alert import Message
 from sundog.alertd.files import parse_rows, read_object, write_object
@@ -17,13 +17,13 @@ class Sent(NamedTuple):
     until: float                        # by the steady clock
     missed: int                         # repetitions that were dropped since
     places: str                         # where the groups ran
-    subjects: FrozenSet[str]
+    subjects: frozenset[str]
 
 
 class Repeats:
     def __init__(self, folder: str, alert: str, now: float) -> None:
         self._path = os.path.join(folder, f"sent-{alert}")
-        self._sent: Dict[str, Sent] = parse_rows(read_object(self._path), lambda row: _parse(row, now))
+        self._sent: dict[str, Sent] = parse_rows(read_object(self._path), lambda row: _parse(row, now))
         self._is_saved = True
 
     def holds(self, message: Message, now: float) -> bool:
@@ -66,7 +66,7 @@ def can_repeat(message: Message) -> bool:
     return message.resolved and message.number == 0 and not message.problem
 
 
-def subjects(message: Message) -> FrozenSet[str]:
+def subjects(message: Message) -> frozenset[str]:
     """What the message tells the state of."""
     if message.facts.get("finding"):
         return frozenset([" ".join([*message.groups, *message.nodes, message.facts["finding"]["name"]])])

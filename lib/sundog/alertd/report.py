@@ -3,7 +3,7 @@
 alertd sends a report every few seconds (operation `alert-report`). It is kept in memory, so a full disk does not hide
 it. `summary` is the evidence for problems and metrics about alerts.
 """
-from typing import Any, Callable, Collection, Dict, Mapping, Optional
+from typing import Any, Callable, Collection, Mapping, Optional
 
 #: The states of a node's alertd. UNUSED: no alert is configured. FAILING: it runs, but cannot find out what to send.
 UNUSED = "unused"
@@ -33,7 +33,7 @@ class LatestReport:
     def receive(self, report: Report) -> None:
         self._report, self._received_at = report, self._clock()
 
-    def summary(self) -> Dict[str, Any]:
+    def summary(self) -> dict[str, Any]:
         """`state`, `age_s` of the report (None without one), `error`, and `channels` with a row for each alert.
 
         `waiting` counts the messages that are not delivered, `held` those of them that wait for a rate limit, and
@@ -55,7 +55,7 @@ class LatestReport:
         return {"state": SILENT if age_s >= SILENT_S else FAILING if error else OK, "age_s": round(age_s, 1),
                 "error": error, "channels": [_channel(name, channels[name]) for name in alerts if name in channels]}
 
-    def for_peer(self, keys: Collection[str]) -> Dict[str, Any]:
+    def for_peer(self, keys: Collection[str]) -> dict[str, Any]:
         """What the alertd of another node gets. `keys`: the deliveries that it asks for; empty: all."""
         summary = self.summary()
         report = self._report or {}
@@ -65,7 +65,7 @@ class LatestReport:
                 "deliveries": deliveries}
 
 
-def _channel(name: str, reported: Mapping[str, Any]) -> Dict[str, Any]:
+def _channel(name: str, reported: Mapping[str, Any]) -> dict[str, Any]:
     return {"alert": name, "waiting": reported.get("waiting", 0), "held": reported.get("held", 0),
             "oldest_s": reported.get("oldest_s", 0.0), "failing": bool(reported.get("failing")),
             "error": reported.get("error", "")}

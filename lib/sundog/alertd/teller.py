@@ -4,7 +4,7 @@ import json
 import os
 import threading
 import time
-from typing import Any, Callable, Dict, List, Mapping, Optional, Protocol, Union
+from typing import Any, Callable, Mapping, Optional, Protocol, Union
 
 from sundog.alert import PING, Message
 from sundog.alertd.beacon import Beacon
@@ -32,7 +32,7 @@ UNANSWERED_S = 30.0
 
 
 class Coordinator(Protocol):
-    def ask(self, **request: Any) -> Dict[str, Any]:
+    def ask(self, **request: Any) -> dict[str, Any]:
         """Raises SundogError."""
 
 
@@ -52,8 +52,8 @@ class Teller:
         self._notes, self._problems = Notes(self._folder, now, wall()), Problems(self._folder)
         self._receipts = Receipts(self._folder)
         self._duty = Duty(now)
-        self._channels: Dict[str, Channel] = {}
-        self._beacons: Dict[str, Beacon] = {}
+        self._channels: dict[str, Channel] = {}
+        self._beacons: dict[str, Beacon] = {}
         self._history_mark: Any = None
         self._error = ""                # why the history cannot be read
         self._last_wall = self._clock.last_wall or wall()
@@ -103,7 +103,7 @@ class Teller:
             self._save(cluster, self._wall())
         self._report()
 
-    def _senders(self) -> Dict[str, Union[Channel, Beacon]]:
+    def _senders(self) -> dict[str, Union[Channel, Beacon]]:
         return {**self._channels, **self._beacons}
 
     def _configure(self, cluster: Cluster) -> None:
@@ -151,7 +151,7 @@ class Teller:
         if due.news:
             self._receipts.queued(due.message.incident, due.news, names, wall)
 
-    def _compare(self, nodes: List[str]) -> None:
+    def _compare(self, nodes: list[str]) -> None:
         """Learn how other nodes are, and drop what they have delivered."""
         # Without any key, the others would answer with all their records.
         keys = sorted({item.message.key for item in self.queue.items()}) or [PING]
@@ -218,7 +218,7 @@ class Teller:
         for channel in self._channels.values():
             channel.repeats.save()
 
-    def _ask(self, **request: Any) -> Dict[str, Any]:
+    def _ask(self, **request: Any) -> dict[str, Any]:
         """The coordinator may be restarting, or of an earlier version. What waits is sent without it."""
         try:
             return self._coordinator.ask(**request)

@@ -3,7 +3,7 @@ import contextlib
 import os
 import time
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, Dict, List, Mapping, Optional
+from typing import Any, Mapping, Optional
 
 from sundog import alert
 from sundog.alertd import report
@@ -24,11 +24,11 @@ from sundog.resource import parameters
 SHOWN_S = 2.0
 
 
-def send_tests(file: str, wanted: str, folder: str, control: str) -> Dict[str, Any]:
+def send_tests(file: str, wanted: str, folder: str, control: str) -> dict[str, Any]:
     """By one alert of the configuration in `file`, or by all side by side. Raises ConfigProblem."""
     cluster = required(examine_file(file, parameters()))
 
-    def tried(one: Alert) -> Dict[str, Any]:
+    def tried(one: Alert) -> dict[str, Any]:
         error = ""
         hint = ALERTS.hook(one.type, "hint")
         try:
@@ -54,7 +54,7 @@ def _senders(control: str) -> Optional[Mapping[str, str]]:
         return None
 
 
-def with_senders(results: List[Dict[str, Any]], senders: Optional[Mapping[str, str]]) -> Dict[str, Any]:
+def with_senders(results: list[dict[str, Any]], senders: Optional[Mapping[str, str]]) -> dict[str, Any]:
     """A test is sent by the command itself. It is only good if an alertd would send a real alert, too."""
     if senders is None:
         return {"alerts": results, "warnings": ["no coordinator answers on this host, so it sends no real alerts"]}
@@ -84,7 +84,7 @@ def _present(cluster: Cluster, one: Alert, folder: str, control: str) -> alert.M
     return state(cluster.name, found, status, one.groups)
 
 
-def _meant(cluster: Cluster, wanted: str, file: str) -> List[Alert]:
+def _meant(cluster: Cluster, wanted: str, file: str) -> list[Alert]:
     if not cluster.alerts:
         raise ConfigProblem(f"{file} has no alerts", "docs/reference/alerts.md shows how to write one")
     if wanted and wanted not in cluster.alerts:

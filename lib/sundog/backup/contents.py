@@ -2,7 +2,7 @@
 import base64
 import json
 from dataclasses import asdict, dataclass, field
-from typing import Any, Dict, List, Mapping, Tuple
+from typing import Any, Mapping
 
 from sundog.backup.envelope import BadBackup
 from sundog.errors import SundogError
@@ -29,8 +29,8 @@ class HostFile:
 class UserRights:
     """A user's own authorisations and profiles, as far as they are Sundog's."""
     user: str
-    authorisations: Tuple[str, ...]
-    profiles: Tuple[str, ...]
+    authorisations: tuple[str, ...]
+    profiles: tuple[str, ...]
 
 
 @dataclass(frozen=True)
@@ -43,16 +43,16 @@ class Contents:
     release: str
     source: str = field(repr=False)
     files: Mapping[str, str] = field(repr=False)
-    host_files: Tuple[HostFile, ...]
+    host_files: tuple[HostFile, ...]
     secrets: Mapping[str, Update]
-    rights: Tuple[UserRights, ...]
+    rights: tuple[UserRights, ...]
     pools: Mapping[str, str]
     omitted: Mapping[str, str]
 
-    def paths(self, *kinds: str) -> List[str]:
+    def paths(self, *kinds: str) -> list[str]:
         return [one.path for one in self.host_files if one.kind in kinds]
 
-    def summary(self) -> Dict[str, Any]:
+    def summary(self) -> dict[str, Any]:
         """What may be shown: names, and no contents."""
         return {
             "cluster": self.cluster, "host": self.host, "time": self.time, "by": self.author, "release": self.release,
@@ -88,7 +88,7 @@ def _text(value: Any) -> str:
     return str.encode(value).decode()
 
 
-def _texts(value: Any) -> Dict[str, str]:
+def _texts(value: Any) -> dict[str, str]:
     return {_text(key): _text(text) for key, text in value.items()}
 
 

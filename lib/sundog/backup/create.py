@@ -6,7 +6,7 @@ import pwd
 import stat
 import tempfile
 import time
-from typing import Dict, List, Optional, Tuple
+from typing import Optional
 
 from sundog.backup import envelope, paths, rights, state
 from sundog.backup.contents import CONSOLE, CREDENTIAL, KEY, SCRIPT, Contents, HostFile
@@ -30,7 +30,7 @@ def gather(cluster: Cluster, author: str, host: Host) -> Contents:
     """Raises SundogError if the cluster key cannot be included: without it a backup restores nothing."""
     if not cluster.single or os.path.lexists(cluster.key_file):
         load_key(cluster.key_file)
-    omitted: Dict[str, str] = {}
+    omitted: dict[str, str] = {}
     store = SecretStore()
     secrets = store.updates()
     for name in store.versions().keys() - secrets.keys():
@@ -48,7 +48,7 @@ def gather(cluster: Cluster, author: str, host: Host) -> Contents:
         host_files=tuple(files), secrets=secrets, rights=rights.of_this_host(), pools=pools, omitted=omitted)
 
 
-def _host_files(cluster: Cluster, host: Host, omitted: Dict[str, str]) -> List[HostFile]:
+def _host_files(cluster: Cluster, host: Host, omitted: dict[str, str]) -> list[HostFile]:
     console = ""
     with contextlib.suppress(Omitted):
         console = _read(paths.CONSOLE_SETTINGS, CONSOLE).data.decode("utf-8-sig", "replace")
@@ -103,7 +103,7 @@ def _read(path: str, kind: str) -> HostFile:
     return HostFile(path, kind, mode, owner, group, data)
 
 
-def _names(about: os.stat_result) -> Tuple[str, str]:
+def _names(about: os.stat_result) -> tuple[str, str]:
     """Owner and group by name, as a reinstalled host may number them differently."""
     owner = str(about.st_uid)
     group = str(about.st_gid)
@@ -114,9 +114,9 @@ def _names(about: os.stat_result) -> Tuple[str, str]:
     return owner, group
 
 
-def _pools(cluster: Cluster, omitted: Dict[str, str]) -> Dict[str, str]:
+def _pools(cluster: Cluster, omitted: dict[str, str]) -> dict[str, str]:
     """Name -> GUID of each pool of the configuration."""
-    known: Dict[str, str] = {}
+    known: dict[str, str] = {}
     with contextlib.suppress(SundogError):
         ledger = state.stored_ledger()
         for entry in ledger.groups.values() if ledger is not None else ():
@@ -133,7 +133,7 @@ def _pools(cluster: Cluster, omitted: Dict[str, str]) -> Dict[str, str]:
     return pools
 
 
-def _note_other_software(cluster: Cluster, omitted: Dict[str, str]) -> None:
+def _note_other_software(cluster: Cluster, omitted: dict[str, str]) -> None:
     for group in cluster.groups.values():
         for resource in (one for one in group.resources if one.held_names("service")):
             omitted[f"the SMF service of {group.name}.{resource.name}"] = "install it before a restore"

@@ -1,7 +1,7 @@
 """Which files of a host belong in a backup. A restore writes to no other paths."""
 import os
 import re
-from typing import Dict, Iterator, List, Tuple
+from typing import Iterator
 
 import yaml
 
@@ -30,9 +30,9 @@ def is_system(path: str) -> bool:
     return f"/{path.lstrip('/')}/".startswith(_SYSTEM)
 
 
-def in_commands(cluster: Cluster) -> Dict[str, bool]:
+def in_commands(cluster: Cluster) -> dict[str, bool]:
     """The absolute paths in the configuration's commands -> whether it is certain that the command runs the file."""
-    found: Dict[str, bool] = {}
+    found: dict[str, bool] = {}
     for key, text, zone in settings(cluster):
         if zone or not (isinstance(text, Command) or key in ("script", "run")):
             continue
@@ -41,7 +41,7 @@ def in_commands(cluster: Cluster) -> Dict[str, bool]:
     return found
 
 
-def _paths_of_command(command: str) -> Iterator[Tuple[str, bool]]:
+def _paths_of_command(command: str) -> Iterator[tuple[str, bool]]:
     for program in programs.of([command]):
         yield os.path.normpath(program), True
     for match in _PATH.finditer(command):
@@ -50,7 +50,7 @@ def _paths_of_command(command: str) -> Iterator[Tuple[str, bool]]:
         yield os.path.normpath(match[0]), is_run
 
 
-def of_console(text: str) -> List[str]:
+def of_console(text: str) -> list[str]:
     """The files that a console.yaml names."""
     try:
         pending = [yaml.compose(text, yaml.SafeLoader)]
@@ -70,7 +70,7 @@ def of_console(text: str) -> List[str]:
     return found
 
 
-def named(cluster: Cluster, console_settings: str) -> Dict[str, str]:
+def named(cluster: Cluster, console_settings: str) -> dict[str, str]:
     """Path -> kind, of every file that the configuration and the console's settings name."""
     return {**dict.fromkeys(in_commands(cluster), SCRIPT),
             **dict.fromkeys((CONSOLE_SETTINGS, *of_console(console_settings), *CONSOLE_CERTIFICATE), CONSOLE),

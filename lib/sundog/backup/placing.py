@@ -4,7 +4,7 @@ import grp
 import os
 import pwd
 import tempfile
-from typing import Dict, List, Optional, Sequence, Tuple
+from typing import Optional, Sequence
 
 from sundog.backup.contents import HostFile
 from sundog.config.install import sync_directory, to_look_at
@@ -27,7 +27,7 @@ def current_data(path: str) -> Optional[bytes]:
         raise SundogError(f"{path}: {error.strerror}", to_look_at(os.path.dirname(path))) from None
 
 
-def ids_of(file: HostFile) -> Optional[Tuple[int, int]]:
+def ids_of(file: HostFile) -> Optional[tuple[int, int]]:
     """The numbers of its owner and group, or None if this host lacks one of them."""
     try:
         return (int(file.owner) if file.owner.isdecimal() else pwd.getpwnam(file.owner).pw_uid,
@@ -45,8 +45,8 @@ class Staging:
     """Leaving the `with` block removes whatever was not committed. Every method raises SundogError."""
 
     def __init__(self) -> None:
-        self._temporary: Dict[HostFile, str] = {}
-        self._folders: List[str] = []
+        self._temporary: dict[HostFile, str] = {}
+        self._folders: list[str] = []
 
     def __enter__(self) -> "Staging":
         return self

@@ -3,7 +3,7 @@ import asyncio
 import contextlib
 import os
 from dataclasses import dataclass, field
-from typing import Callable, Collection, List, Optional, Tuple
+from typing import Callable, Collection, Optional
 
 from sundog.backup import paths, placing, rights, state, verify, votes
 from sundog.backup.contents import CONSOLE, KEY, HostFile
@@ -41,11 +41,11 @@ class Plan:
     votes: str = RESET
     survivor: str = ""
     discards_own_votes: bool = False
-    files: List[HostFile] = field(default_factory=list)
-    replaced: List[str] = field(default_factory=list)
-    holders: List[StaleHolder] = field(default_factory=list)
-    holders_snapshot: Tuple[object, ...] = ()
-    warnings: List[str] = field(default_factory=list)
+    files: list[HostFile] = field(default_factory=list)
+    replaced: list[str] = field(default_factory=list)
+    holders: list[StaleHolder] = field(default_factory=list)
+    holders_snapshot: tuple[object, ...] = ()
+    warnings: list[str] = field(default_factory=list)
 
 
 def make_plan(backup: Backup, options: Options, coordinator_runs: bool, run: Run, cleanup: contextlib.ExitStack,
@@ -94,7 +94,7 @@ def _decide_on_votes(plan: Plan, wanted: str) -> None:
     plan.discards_own_votes = has_own_votes and plan.votes == RESET
 
 
-async def _find_survivor(plan: Plan) -> Optional[Tuple[str, Cluster]]:
+async def _find_survivor(plan: Plan) -> Optional[tuple[str, Cluster]]:
     """A node whose coordinator has a ledger, and its configuration. Restored nodes that wait for this one have none."""
     assert plan.backup.key is not None
     peers = Peers(lambda: plan.cluster, plan.node, plan.backup.key)
@@ -130,7 +130,7 @@ def _plan_files(plan: Plan, has_key: bool) -> None:
                       for one in plan.files if placing.ids_of(one) is None]
 
 
-def _signs_of_age(plan: Plan) -> List[str]:
+def _signs_of_age(plan: Plan) -> list[str]:
     """What the old ledger shows to have changed since the backup."""
     ledger = state.newest_ledger((), *(holder.ledger for holder in plan.holders if holder.ledger is not None))
     if ledger is None:

@@ -1,7 +1,6 @@
 """Users' rights in the cluster, as this host's /etc/user_attr has them."""
 import pwd
 import re
-from typing import List, Tuple
 
 from sundog.backup.contents import UserRights
 from sundog.errors import SundogError
@@ -18,7 +17,7 @@ def is_valid(rights: UserRights) -> bool:
         and all(map(_AUTHORISATION.fullmatch, rights.authorisations))
 
 
-def of_this_host(path: str = rbac.USER_ATTR) -> Tuple[UserRights, ...]:
+def of_this_host(path: str = rbac.USER_ATTR) -> tuple[UserRights, ...]:
     """Raises SundogError."""
     found = []
     for user, attributes in rbac.all_attributes(path).items():
@@ -44,7 +43,7 @@ def describe_missing(rights: UserRights) -> str:
             f"create the account, then run: usermod {' '.join(options)} {rights.user}")
 
 
-def grant(run: Run, users: Tuple[UserRights, ...]) -> Tuple[bool, List[str]]:
+def grant(run: Run, users: tuple[UserRights, ...]) -> tuple[bool, list[str]]:
     """Add the rights of those that have an account. Returns whether that changed any, and what failed."""
     changed = False
     failures = []

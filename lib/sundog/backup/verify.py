@@ -2,7 +2,7 @@
 import os
 import re
 import socket
-from typing import Collection, Dict, NamedTuple, Optional
+from typing import Collection, NamedTuple, Optional
 
 from sundog.backup import envelope, paths, rights
 from sundog.backup.contents import KEY, Contents, from_json
@@ -38,7 +38,7 @@ class Backup(NamedTuple):
     cluster: Cluster
     key: Optional[Key]
 
-    def data_by_path(self) -> Dict[str, bytes]:
+    def data_by_path(self) -> dict[str, bytes]:
         store = SecretStore()
         secrets = {store.path(name): update.value.encode() for name, update in self.contents.secrets.items()
                    if update.value is not None}

@@ -10,7 +10,7 @@ import tempfile
 import time
 from dataclasses import dataclass, field, replace
 from functools import partial
-from typing import Callable, Collection, List, Mapping, Optional, Tuple
+from typing import Callable, Collection, Mapping, Optional
 
 from sundog.backup.state import newest_ledger
 from sundog.config.install import write
@@ -52,8 +52,8 @@ class Survey:
     files: Mapping[str, bytes] = field(repr=False)
     force: Collection[str]
     cleanup: contextlib.ExitStack
-    stale: List[StaleHolder] = field(default_factory=list)
-    warnings: List[str] = field(default_factory=list)
+    stale: list[StaleHolder] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
 
     def inspect_all(self) -> None:
         """Raises SundogError for a vote disk or a path in ZooKeeper that holds something else."""
@@ -141,11 +141,11 @@ class Survey:
                        client_certificate=copy(holder.client_certificate, "client"))
 
 
-def snapshot(holders: List[StaleHolder]) -> Tuple[object, ...]:
+def snapshot(holders: list[StaleHolder]) -> tuple[object, ...]:
     return tuple(holder.activity() for holder in holders)
 
 
-def require_unchanged(holders: List[StaleHolder], before: Tuple[object, ...]) -> None:
+def require_unchanged(holders: list[StaleHolder], before: tuple[object, ...]) -> None:
     """Raises SundogError if a holder has been written to since the snapshot."""
     for holder, then, now in zip(holders, before, snapshot(holders)):
         if then != now:
@@ -154,7 +154,7 @@ def require_unchanged(holders: List[StaleHolder], before: Tuple[object, ...]) ->
                               "otherwise disable its coordinators first")
 
 
-def require_idle(holders: List[StaleHolder]) -> Tuple[object, ...]:
+def require_idle(holders: list[StaleHolder]) -> tuple[object, ...]:
     """Watch them for longer than a live cluster is ever silent, and return their snapshot. Raises SundogError."""
     before = snapshot(holders)
     until = time.monotonic() + initdisk.IDLE_S

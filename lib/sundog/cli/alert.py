@@ -1,6 +1,6 @@
 """`sundog alert`: who is told of incidents, and whether that works."""
 import os
-from typing import Any, Dict, List, Optional
+from typing import Any, Optional
 
 import click
 
@@ -81,16 +81,16 @@ def test(session: Session, alert: Optional[str], file: str) -> int:
     return 0 if ok else FAILED
 
 
-def _topics(row: Dict[str, Any]) -> str:
+def _topics(row: dict[str, Any]) -> str:
     return f"ping every {row['ping_s']:g} s" if row.get("ping_s") else " ".join(row["when"] + row["groups"]) or "all"
 
 
-def _warn(session: Session, warnings: List[str]) -> None:
+def _warn(session: Session, warnings: list[str]) -> None:
     for warning in () if session.json else warnings:
         click.echo(f"warning: {warning}", err=True)
 
 
-def _from_files() -> List[Dict[str, Any]]:
+def _from_files() -> list[dict[str, Any]]:
     from sundog.alertd.queue import PLACE, summary
     from sundog.config.load import load
     from sundog.resource import parameters

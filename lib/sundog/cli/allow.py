@@ -1,5 +1,5 @@
 """`sundog allow`: give a user rights on all hosts, take them away, or show them."""
-from typing import Any, Mapping, Tuple
+from typing import Any, Mapping
 
 import click
 
@@ -18,7 +18,7 @@ from sundog.control.asker import asker
 @click.option("--here", is_flag=True, help="On this host only.")
 @json_option
 @pass_session
-def command(session: Session, user: str, groups: Tuple[str, ...], remove: bool, here: bool, **flags: bool) -> None:
+def command(session: Session, user: str, groups: tuple[str, ...], remove: bool, here: bool, **flags: bool) -> None:
     """Let USER see and operate each GROUP, or more.
 
     The rights are RBAC authorisations, set on all hosts. They hold for sundog, svcadm and the console.

@@ -1,7 +1,7 @@
 """`sundog apply`: make a configuration the cluster's; on a host where no coordinator runs, lay it down for it."""
 import os
 from pathlib import Path
-from typing import List, Optional, Tuple
+from typing import Optional
 
 import click
 
@@ -104,7 +104,7 @@ def foretold(session: Session, cluster: Cluster, base: Optional[int], check: boo
             "groups": [], "nodes_removed": [name for name in status["nodes"] if name not in cluster.nodes]}
 
 
-def put_in_force(session: Session, cluster: Cluster, comment: str = "", base: Optional[int] = None) -> Tuple[str, int]:
+def put_in_force(session: Session, cluster: Cluster, comment: str = "", base: Optional[int] = None) -> tuple[str, int]:
     """Without checks or questions: what there is to say, and its version. Raises SundogError."""
     answer = changes.carry_out(session, op="apply", **changes.texts(cluster), comment=comment, base_version=base)
     return str(answer.get("text", "")), int(answer.get("version", 0))
@@ -119,7 +119,7 @@ def without_key(path: str) -> str:
     return ""
 
 
-def without_secrets(cluster: Cluster) -> List[str]:
+def without_secrets(cluster: Cluster) -> list[str]:
     """The passwords, keys and packages that monitors, alerts and cluster links do not find on this host."""
     from sundog import monitor
     from sundog.cli.here.lacks import message_objections

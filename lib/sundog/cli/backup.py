@@ -1,6 +1,6 @@
 """`sundog backup`: write what is needed to rebuild the cluster into one encrypted file."""
 import os
-from typing import TYPE_CHECKING, List, Optional
+from typing import TYPE_CHECKING, Optional
 
 import click
 
@@ -39,7 +39,7 @@ def command(session: Session, file: str, passphrase_file: Optional[str], dry_run
     if file == "-":
         raise click.UsageError("a backup is not written to standard output; name a file")
     create.check_target(file)
-    warnings: List[str] = []
+    warnings: list[str] = []
     gathered = create.gather(_configuration(session, warnings), asker(), Host())
     size = None
     if not dry_run:
@@ -59,7 +59,7 @@ def command(session: Session, file: str, passphrase_file: Optional[str], dry_run
                 {"ok": True, "file": file, "bytes": size, "dry_run": dry_run, **summary, "warnings": warnings})
 
 
-def _configuration(session: Session, warnings: List[str]) -> "Cluster":
+def _configuration(session: Session, warnings: list[str]) -> "Cluster":
     """The one in force, or this host's file if the coordinator does not tell."""
     from sundog.cli.here import configuration
     from sundog.config.load import parse

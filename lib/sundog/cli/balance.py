@@ -1,7 +1,7 @@
 """`sundog balance`: show the moves that even out the load, and carry them out one by one."""
 import sys
 import time
-from typing import Any, Dict, List, Mapping
+from typing import Any, Mapping
 
 import click
 
@@ -36,7 +36,7 @@ def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
       sundog balance --yes
     """
     planned = session.control.ask(op="balance")["balance"]
-    done: List[Dict[str, Any]] = []
+    done: list[dict[str, Any]] = []
     session.record_change(False)
     session.facts["done"] = done
     if not session.json:
@@ -58,7 +58,7 @@ def command(session: Session, yes: bool, dry_run: bool, timeout: float) -> None:
     session.say(last, {"ok": True, **planned, "done": done})
 
 
-def party(move: Mapping[str, Any]) -> List[str]:
+def party(move: Mapping[str, Any]) -> list[str]:
     return [move["group"], *move["with"]]
 
 

@@ -1,6 +1,6 @@
 """`sundog check`: every mistake of a configuration, without a cluster, and what a host has other than assumed."""
 import os
-from typing import Any, Dict, List, NamedTuple, Optional, Sized, Tuple
+from typing import Any, NamedTuple, Optional, Sized
 
 import click
 
@@ -21,12 +21,12 @@ IN_FORCE = "/etc/sundog/cluster.yaml"
 
 class Host(NamedTuple):
     """What was found on this host: what it lacks, what is worth a thought, and each thing that was looked at."""
-    lacks: List[str] = []
-    warnings: List[str] = []
-    assumptions: List[Dict[str, Any]] = []
+    lacks: list[str] = []
+    warnings: list[str] = []
+    assumptions: list[dict[str, Any]] = []
 
     @property
-    def lines(self) -> List[str]:
+    def lines(self) -> list[str]:
         return [*(f"this host: {text}" for text in self.lacks),
                 *(f"this host: warning: {text}" for text in self.warnings)]
 
@@ -89,7 +89,7 @@ def command(session: Session, file: Optional[str], here: bool, explain: bool, of
     return 0 if ok else BAD
 
 
-def ask_hosts(session: Session, cluster: Cluster) -> Tuple[List[str], List[str]]:
+def ask_hosts(session: Session, cluster: Cluster) -> tuple[list[str], list[str]]:
     """The errors that the hosts find in a change, and a warning for each check that could not be made.
 
     Both are empty where no coordinator of that cluster runs.
@@ -128,7 +128,7 @@ def looked_at(cluster: Optional[Cluster]) -> Host:
     return Host((objections(cluster) if cluster else []) + lacks, warnings, [one.plain() for one in found])
 
 
-def of_this_host() -> Dict[str, Any]:
+def of_this_host() -> dict[str, Any]:
     """The answer to the operation `check-host`."""
     reading = read(IN_FORCE)
     host = looked_at(reading.cluster)

@@ -1,7 +1,7 @@
 """`sundog cluster`: stop every group on all hosts, and start them again."""
 import sys
 import time
-from typing import Any, Dict, List, Mapping, Tuple
+from typing import Any, Mapping
 
 import click
 
@@ -84,7 +84,7 @@ def tell(session: Session, text: str) -> None:
 
 def where(groups: Groups) -> str:
     """"stops web, db on n1, mail on n2"."""
-    nodes: Dict[str, List[str]] = {}
+    nodes: dict[str, list[str]] = {}
     for name, entry in groups.items():
         nodes.setdefault(str(entry["owner"]), []).append(name)
     return "stops " + ", ".join(f"{', '.join(names)} on {node}" for node, names in nodes.items())
@@ -100,8 +100,8 @@ def carry_out(session: Session, request: str, groups: Groups, timeout: "float | 
         if timeout is None:
             session.say(text, {"ok": True, "text": text})
             return
-        ends: Dict[str, Any] = {}
-        troubles: List[Tuple[str, str]] = []
+        ends: dict[str, Any] = {}
+        troubles: list[tuple[str, str]] = []
         session.facts["groups"] = ends
         late = False
         for name, before in groups.items():

@@ -8,7 +8,7 @@ import re
 import tarfile
 import tempfile
 import time
-from typing import TYPE_CHECKING, Any, Callable, Dict, List, Mapping, Tuple
+from typing import TYPE_CHECKING, Any, Callable, Mapping
 
 import click
 
@@ -39,7 +39,7 @@ LISTED = {"pool": ("pools.txt", r"^([A-Za-z]\S*) +(?:[\d.,]+[BKMGTPE]?|-) "),
 #: The parts that only name releases. They stay as they are in an anonymous archive.
 RELEASES = ("about.txt", "release", "os-release")
 
-Part = Tuple[str, Callable[[], str]]
+Part = tuple[str, Callable[[], str]]
 
 
 @click.command(epilog=EXITS)
@@ -68,7 +68,7 @@ def command(session: Session, output: str, anonymous: bool) -> None:
                 {"ok": True, "file": path, "parts": list(texts), "missing": missing})
 
 
-def for_download(control: str, anonymous: bool) -> Dict[str, Any]:
+def for_download(control: str, anonymous: bool) -> dict[str, Any]:
     """The answer to the operation `collect`."""
     name, texts, missing = gathered(Session(control), anonymous)
     with tempfile.TemporaryDirectory() as folder:
@@ -78,12 +78,12 @@ def for_download(control: str, anonymous: bool) -> Dict[str, Any]:
             return {"file": f"{name}.tar.gz", "content": base64.b64encode(file.read()).decode(), "missing": missing}
 
 
-def gathered(session: Session, anonymous: bool) -> Tuple[str, Dict[str, str], Dict[str, str]]:
+def gathered(session: Session, anonymous: bool) -> tuple[str, dict[str, str], dict[str, str]]:
     """The archive's name, its texts without secrets, and why parts are missing."""
     host = os.uname().nodename.partition(".")[0]
     name = f"sundog-{'host' if anonymous else host}-{time.strftime('%Y%m%d-%H%M%S')}"
-    had: Dict[str, str] = {}
-    missing: Dict[str, str] = {}
+    had: dict[str, str] = {}
+    missing: dict[str, str] = {}
     with Progress() as progress:
         for part, look in parts(session):
             progress.step(f"looks for {part}")
@@ -101,7 +101,7 @@ def gathered(session: Session, anonymous: bool) -> Tuple[str, Dict[str, str], Di
                       for part, text in had.items()}, missing
 
 
-def parts(session: Session) -> List[Part]:
+def parts(session: Session) -> list[Part]:
     """Name in the archive, and what brings its text; several may add to one."""
     control = session.control
     files = [os.path.join(ETC, "cluster.yaml"), "/etc/release", "/etc/os-release",
@@ -130,7 +130,7 @@ def about() -> str:
     return f"sundog {VERSION}, python {platform.python_version()}, {time.strftime('%Y-%m-%d %H:%M:%S %z')}\n"
 
 
-def overview(status: Dict[str, Any]) -> str:
+def overview(status: dict[str, Any]) -> str:
     from sundog.cli.parts.overview import overview
     return overview(status, {}, show.Page()) + "\n"
 
@@ -152,7 +152,7 @@ def content(path: str, most: int = 0) -> str:
         return file.read().decode("utf-8", "replace")
 
 
-def answer(argv: List[str]) -> str:
+def answer(argv: list[str]) -> str:
     """Raises CommandNotRun."""
     done = run_command(argv, timeout_s=COMMAND_S)
     how = "" if done.ok else "    [did not end in time]" if done.timed_out else f"    [status {done.rc}]"
@@ -174,7 +174,7 @@ def cleaner(anonymous: bool, host: str, had: Mapping[str, str] = {}) -> Callable
     return lambda text: anonymizer.anonymize(hidden.without(text, secrets))
 
 
-def _anonymizer(path: str, host: str, parts: Mapping[str, str], secrets: List[str]) -> "Anonymizer":
+def _anonymizer(path: str, host: str, parts: Mapping[str, str], secrets: list[str]) -> "Anonymizer":
     """Return one that knows the names in the configuration at `path`, and in the parts of the archive."""
     from sundog.cli.check import read
     from sundog.cli.parts.anonymous import sources
@@ -201,7 +201,7 @@ def _anonymizer(path: str, host: str, parts: Mapping[str, str], secrets: List[st
     return anonymizer
 
 
-def write(path: str, folder: str, texts: Dict[str, str]) -> None:
+def write(path: str, folder: str, texts: dict[str, str]) -> None:
     """Nothing is left of one that could not be written. Raises Failed."""
     try:
         file = os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb")

@@ -1,7 +1,7 @@
 """`sundog export`: the cluster's configuration as files, to edit, to keep, or to make the next cluster's from."""
 import os
 from pathlib import Path
-from typing import Dict, List, Mapping, Optional, Tuple
+from typing import Mapping, Optional
 
 import click
 
@@ -68,7 +68,7 @@ def command(session: Session, directory: Optional[str], version: Optional[int], 
             click.echo(show.fit(f"sundog: name a directory to get {', '.join(files)} as well"), err=True)
 
 
-def overlaid(overlay: str, source: str, files: Mapping[str, str]) -> Tuple[str, Dict[str, str]]:
+def overlaid(overlay: str, source: str, files: Mapping[str, str]) -> tuple[str, dict[str, str]]:
     """Raises ConfigProblem where the overlay, or what comes of it, is wrong."""
     try:
         result = Overlay(text_of(Path(overlay)), overlay).over(source, files)
@@ -80,7 +80,7 @@ def overlaid(overlay: str, source: str, files: Mapping[str, str]) -> Tuple[str, 
     return result.source, result.files
 
 
-def write(directory: str, texts: Mapping[str, str], force: bool) -> List[str]:
+def write(directory: str, texts: Mapping[str, str], force: bool) -> list[str]:
     """The paths. Raises Failed."""
     paths = {place(directory, name): text for name, text in texts.items()}
     there = [path for path in paths if os.path.lexists(path)]

@@ -1,5 +1,5 @@
 """`sundog fence`: switch a node off by its devices, look at the devices, confirm that a node is off."""
-from typing import Any, List, Mapping, Optional, Tuple
+from typing import Any, Mapping, Optional
 
 import click
 
@@ -13,7 +13,7 @@ class NodeOrCommand(click.Group):
     """A first word that is no subcommand is a node: `sundog fence n1` is `sundog fence off n1`."""
 
     def resolve_command(self, ctx: click.Context,
-                        args: List[str]) -> Tuple[Optional[str], Optional[click.Command], List[str]]:
+                        args: list[str]) -> tuple[Optional[str], Optional[click.Command], list[str]]:
         if args and args[0] not in self.commands and not args[0].startswith("-"):
             return "off", self.commands["off"], args
         return super().resolve_command(ctx, args)
@@ -121,6 +121,6 @@ def agree(session: Session, question: str, yes: bool) -> None:
         raise Failed("it was not done")
 
 
-def rows(levels: Mapping[str, Any]) -> List[Tuple[str, ...]]:
+def rows(levels: Mapping[str, Any]) -> list[tuple[str, ...]]:
     return [(node, str(number), level["device"], level["state"], level["tested"] or "-", level["error"] or "-")
             for node, found in levels.items() for number, level in enumerate(found, 1)]

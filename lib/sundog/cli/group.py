@@ -1,7 +1,7 @@
 """`sundog group`: bring a group online, take it offline, move it, leave it alone; forget what it failed or was."""
 import time
 from contextlib import contextmanager
-from typing import Any, Callable, Dict, Iterator, Mapping, Optional, Sequence
+from typing import Any, Callable, Iterator, Mapping, Optional, Sequence
 
 import click
 
@@ -202,7 +202,7 @@ def require_node(status: Entry, node: str) -> None:
 def clear_all(session: Session, words: Sequence[str], node: str) -> None:
     """Nothing is cleared unless every word names a group. A refusal for one group does not stop the others."""
     status = session.control.status()
-    ends: Dict[str, End] = {}
+    ends: dict[str, End] = {}
     for name in matching(words, status["groups"], status["nodes"]):
         try:
             ends[name] = End(True, session.control.request("clear", name, node))
@@ -354,9 +354,9 @@ def report_all(session: Session, request: str, ends: Mapping[str, End], late: Se
             f"{request} is not done for {len(failed)} of {len(ends)} groups: {', '.join(failed)}")
 
 
-def all_begun(session: Session, aims: Sequence[Aim], anyway: bool) -> Dict[str, End]:
+def all_begun(session: Session, aims: Sequence[Aim], anyway: bool) -> dict[str, End]:
     """Raises Failed at control-C, with the groups that are left as they were."""
-    ends: Dict[str, End] = {}
+    ends: dict[str, End] = {}
     try:
         for aim in aims:
             ends[aim.group] = begun(session, aim, anyway)

@@ -1,6 +1,6 @@
 """`sundog health`: the cluster's verdict and problems, as a check for Nagios, Icinga and their like."""
 from collections import Counter
-from typing import Any, Dict, List, Mapping
+from typing import Any, Mapping
 
 import click
 
@@ -29,7 +29,7 @@ class PluginUsageError(click.UsageError):
 
 
 class PluginCommand(click.Command):
-    def parse_args(self, ctx: click.Context, args: List[str]) -> List[str]:
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         try:
             return super().parse_args(ctx, args)
         except click.UsageError as error:
@@ -113,7 +113,7 @@ def performance_data(status: Status) -> str:
                      *(f"problems_{severity}={severities[severity]};;;0" for severity in SEVERITIES)])
 
 
-def _counts(status: Status) -> Dict[str, int]:
+def _counts(status: Status) -> dict[str, int]:
     wanted = [group for group in status["groups"].values() if group["wanted"] != "offline"]
     return {"groups_wanted": len(wanted), "groups_serving": sum(group.get("serving") is True for group in wanted),
             "groups_unknown": sum(group.get("serving") is None for group in wanted),

@@ -1,7 +1,7 @@
 """`sundog incident`: what has happened, with its cause and the downtime of each group."""
 import contextlib
 import os
-from typing import Any, Dict
+from typing import Any
 
 import click
 
@@ -76,7 +76,7 @@ def show_incident(session: Session, incident: str, directory: str) -> None:
                 {"ok": True, "incident": one, "skipped": answer["skipped"]})
 
 
-def _found(session: Session, directory: str, lines: int, wanted: str = "", planned: bool = False) -> Dict[str, Any]:
+def _found(session: Session, directory: str, lines: int, wanted: str = "", planned: bool = False) -> dict[str, Any]:
     """The coordinator reads the files for a user who may not."""
     if directory == DIRECTORY and os.geteuid() != 0:
         answer = session.control.ask(op="incidents", lines=lines, id=wanted, planned=planned)

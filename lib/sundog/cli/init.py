@@ -1,6 +1,6 @@
 """`sundog init`: begin a cluster on its first host."""
 import sys
-from typing import List, Optional, Sequence, Tuple
+from typing import Optional, Sequence
 
 import click
 
@@ -52,7 +52,7 @@ def named(value: str) -> str:
               help="A blank raw partition that all hosts will reach, as a vote.")
 @json_option
 @pass_session
-def command(session: Session, name: Optional[str], links: Tuple[str, ...], vote_disk: Optional[str]) -> None:
+def command(session: Session, name: Optional[str], links: tuple[str, ...], vote_disk: Optional[str]) -> None:
     """Begin a cluster on this host: make its key and a commented /etc/sundog/cluster.yaml.
 
     It looks for the addresses of this host, its networks, disks that could vote and its own management controller. What
@@ -92,7 +92,7 @@ def command(session: Session, name: Optional[str], links: Tuple[str, ...], vote_
          "controller": draft.controller or None, "problems": [problem.plain() for problem in reading.problems]})
 
 
-def chosen(found: Sequence[here.Seat], links: Sequence[str], asks: bool) -> Tuple[here.Seat, ...]:
+def chosen(found: Sequence[here.Seat], links: Sequence[str], asks: bool) -> tuple[here.Seat, ...]:
     """Those whose networks carry heartbeats."""
     unknown = [link for link in links if link not in [seat.network for seat in found]]
     if unknown:
@@ -108,7 +108,7 @@ def chosen(found: Sequence[here.Seat], links: Sequence[str], asks: bool) -> Tupl
     return taken
 
 
-def ask_for_disk(candidates: List[str]) -> str:
+def ask_for_disk(candidates: list[str]) -> str:
     """Two hosts need a third vote; a partition that is blank here may be one."""
     click.echo(f"Two hosts need a third vote. Blank partitions here: {', '.join(candidates)}")
     answer = click.prompt("One that all hosts will reach, or '-' for none", default="-", value_proc=partition)

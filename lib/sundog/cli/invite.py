@@ -1,6 +1,5 @@
 """`sundog invite`: show the code by which one more host joins the cluster, and let it in."""
 import time
-from typing import List
 
 import click
 
@@ -56,7 +55,7 @@ def command(session: Session, port: int, hosts: int) -> None:
 
 
 def receive(session: Session, home: Home, cluster: Cluster, port: int, hosts: int,
-            again: str = "sundog invite") -> List[Guest]:
+            again: str = "sundog invite") -> list[Guest]:
     """Show a code, and return the hosts that have joined by it. `again`: the command that shows another one."""
     own = here.own_name()
     if cluster.single:

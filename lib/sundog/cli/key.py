@@ -3,7 +3,7 @@ import asyncio
 import os
 import time
 from pathlib import Path
-from typing import List, Sequence, Tuple
+from typing import Sequence
 
 import click
 
@@ -26,7 +26,7 @@ STEPS = {
 _BACK_WITHIN_S = 60.0
 _LOOK_S = 0.2
 
-Seats = Sequence[Tuple[str, int]]
+Seats = Sequence[tuple[str, int]]
 
 
 @click.group(epilog=EXITS)
@@ -46,7 +46,7 @@ def command() -> None:
               help="A node that is switched off: it is given the key file before its coordinator starts again.")
 @json_option
 @pass_session
-def change(session: Session, file: str, away: Tuple[str, ...]) -> None:
+def change(session: Session, file: str, away: tuple[str, ...]) -> None:
     """Make this node's next step to the new key in FILE, the same on every node.
 
     Type it on every node, one after the other, three times round: each accepts the new key, then speaks with it, then
@@ -91,7 +91,7 @@ def configuration() -> Cluster:
     return read(text_of(path), str(path))
 
 
-def hindrances(cluster: Cluster, here: str, own: Key, new: Key, away: Tuple[str, ...]) -> List[str]:
+def hindrances(cluster: Cluster, here: str, own: Key, new: Key, away: tuple[str, ...]) -> list[str]:
     """Who would be cut off by the next step of this node, and what to do."""
     wanted = (rekey.SPEAKS,) if own == new else (rekey.SPEAKS, rekey.ACCEPTS)
     found = []
@@ -108,7 +108,7 @@ def hindrances(cluster: Cluster, here: str, own: Key, new: Key, away: Tuple[str,
     return found + (unchanged(cluster, here, new) if own == new else [])
 
 
-def unchanged(cluster: Cluster, here: str, new: Key) -> List[str]:
+def unchanged(cluster: Cluster, here: str, new: Key) -> list[str]:
     """What keeps votes, or shows pulses, under the old key."""
     from sundog.link.partition import initdisk
     from sundog.link.witness import Witness

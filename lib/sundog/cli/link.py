@@ -1,5 +1,5 @@
 """`sundog link`: the heartbeat paths."""
-from typing import Any, Dict
+from typing import Any
 
 import click
 
@@ -43,7 +43,7 @@ def list_links(session: Session, lost: bool) -> None:
     session.say(overview(answer), answer)
 
 
-def overview(answer: Dict[str, Any]) -> str:
+def overview(answer: dict[str, Any]) -> str:
     rows = [(one["to"], one["from"], one["link"], one["state"],
              "-" if one["for_s"] is None else show.age(one["for_s"])) for one in answer["links"]]
     text = show.table(HEAD, rows) if rows else "no link is lost"

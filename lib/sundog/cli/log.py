@@ -3,7 +3,7 @@ import os
 from contextlib import suppress
 from datetime import datetime
 from itertools import chain
-from typing import Collection, Dict, Iterator, Optional, Sequence, Set, Tuple
+from typing import Collection, Iterator, Optional, Sequence
 
 import click
 
@@ -115,13 +115,13 @@ def meant(word: str, known: Collection[str]) -> str:
     return "".join(f"; did you mean {one}?" for one in get_close_matches(word, list(known), 1))
 
 
-def known_names(session: Session, files: Sequence[str]) -> Tuple[str, Dict[str, Set[str]]]:
+def known_names(session: Session, files: Sequence[str]) -> tuple[str, dict[str, set[str]]]:
     """How a sentence begins that denies a name, and the names by kind: the coordinator's, or else the journal's."""
     if not files:
         with suppress(SundogError):
             status = session.control.status()
             return "the cluster has no", {"group": set(status["groups"]), "node": set(status["nodes"])}
-    known: Dict[str, Set[str]] = {"group": set(), "node": set()}
+    known: dict[str, set[str]] = {"group": set(), "node": set()}
     # A pipe cannot be read a second time.
     sources = [entries.each(file) for file in files if os.path.isfile(file)] if files else [entries.each_here()]
     try:

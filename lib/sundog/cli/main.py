@@ -12,7 +12,7 @@ import os
 import sys
 from contextlib import closing
 from importlib import import_module
-from typing import Any, List, Mapping, Optional, Sequence, Tuple
+from typing import Any, Mapping, Optional, Sequence
 
 import click
 
@@ -32,7 +32,7 @@ SUBCOMMANDS: Mapping[str, str] = {
 class Lazy(click.Group):
     """A group that imports a subcommand when it is named."""
 
-    def list_commands(self, ctx: click.Context) -> List[str]:
+    def list_commands(self, ctx: click.Context) -> list[str]:
         return list(SUBCOMMANDS)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> Optional[click.Command]:
@@ -42,7 +42,7 @@ class Lazy(click.Group):
         return command
 
     def resolve_command(self, ctx: click.Context,
-                        args: List[str]) -> Tuple[Optional[str], Optional[click.Command], List[str]]:
+                        args: list[str]) -> tuple[Optional[str], Optional[click.Command], list[str]]:
         word = args[0]
         if word not in SUBCOMMANDS and not word.startswith("-") and not ctx.resilient_parsing:
             from difflib import get_close_matches

@@ -2,7 +2,7 @@
 import os
 import time
 from collections import Counter
-from typing import Any, Dict, List, Optional
+from typing import Any, Optional
 
 import click
 
@@ -18,7 +18,7 @@ IN_FORCE = "/etc/sundog/cluster.yaml"
 ANSWER_S = 700.0
 SHOWN_FAILURES = 20
 
-Plain = Dict[str, Any]
+Plain = dict[str, Any]
 
 
 @click.group(epilog=EXITS)
@@ -173,7 +173,7 @@ def replay(session: Session, monitor: str, within_s: Optional[float], tries: Opt
     _say(session, answer, lines)
 
 
-def _replayed(title: str, setting: Plain) -> List[str]:
+def _replayed(title: str, setting: Plain) -> list[str]:
     failures = setting["failures"]
     counts = ", ".join(f"{count} x {action}" for action, count in Counter(one["action"] for one in failures).items())
     return ["", f"{title} (within {setting['within_s']:g}s, tries {setting['tries']}): {counts or 'no failure'}",
@@ -218,7 +218,7 @@ def _ask(session: Session, op: str, wanted: str, **words: Any) -> Plain:
     return {"group": group, "monitor": monitor, **control.ask(op=op, group=group, monitor=monitor, **words)}
 
 
-def _say(session: Session, answer: Plain, lines: List[str]) -> None:
+def _say(session: Session, answer: Plain, lines: list[str]) -> None:
     missing = [f"{node} is left out: {show.printable(why)}" for node, why in answer.get("unreached", {}).items()]
     session.say("\n".join(lines + missing), answer)
 

@@ -1,5 +1,5 @@
 """`sundog node`: the hosts of the cluster."""
-from typing import Any, Callable, Dict, Optional, Tuple
+from typing import Any, Callable, Optional
 
 import click
 
@@ -49,7 +49,7 @@ def list_nodes(session: Session) -> None:
 @comment_option
 @json_option
 @pass_session
-def add(session: Session, name: str, addresses: Tuple[str, ...], comment: str) -> None:
+def add(session: Session, name: str, addresses: tuple[str, ...], comment: str) -> None:
     """Add the host NAME to the cluster while all groups run.
 
     Writes it into the configuration in force, keeping every comment, and applies that. 'sundog invite' does the same
@@ -134,7 +134,7 @@ def replace(session: Session, name: str, port: Optional[int], invites: bool, dry
       sundog node replace n2 --comment "new system disk"
       sundog node replace n2 --no-invite
     """
-    def ask(check: bool) -> Dict[str, Any]:
+    def ask(check: bool) -> dict[str, Any]:
         return session.ask(_REPLACES_WITHIN_S, op="node-replace", node=name, dry_run=check, by=asker(), comment=comment)
 
     session.record_change(False)

@@ -1,6 +1,6 @@
 """`sundog quorum`: who votes, and changing that while groups run."""
 import time
-from typing import Any, Callable, Dict, List, Optional, Tuple
+from typing import Any, Callable, Optional
 
 import click
 
@@ -46,7 +46,7 @@ def status(session: Session) -> None:
     session.say(overview(answer), answer)
 
 
-def overview(answer: Dict[str, Any]) -> str:
+def overview(answer: dict[str, Any]) -> str:
     rows = [(name, one["kind"], one["life"] or one["seen_life"] or "-",
              "-" if one["answered_s"] is None else f"{one['answered_s']:.1f} s ago", one["state"])
             for name, one in answer["holders"].items()]
@@ -77,7 +77,7 @@ def overview(answer: Dict[str, Any]) -> str:
 @comment_option
 @json_option
 @pass_session
-def add(session: Session, name: str, disks: Tuple[str, ...], witness: Optional[str], comment: str) -> None:
+def add(session: Session, name: str, disks: tuple[str, ...], witness: Optional[str], comment: str) -> None:
     """Let a shared partition, or a witness, vote under NAME.
 
     Writes it into quorum.holders of the configuration in force, keeping every comment, applies that, and waits until
@@ -96,7 +96,7 @@ def add(session: Session, name: str, disks: Tuple[str, ...], witness: Optional[s
     change(session, lambda text: with_holder(text, name, spec), (name,), (), comment)
 
 
-def disk_spec(disks: Tuple[str, ...]) -> str:
+def disk_spec(disks: tuple[str, ...]) -> str:
     """A DEVICE, or a NODE=DEVICE for each node, as the value of a holder."""
     if len(disks) == 1 and disks[0].startswith("/"):
         return f"{{type: disk, device: {disks[0]}}}"
@@ -135,7 +135,7 @@ def remove(session: Session, name: str, comment: str) -> None:
     change(session, lambda text: without_holder(text, name), (), (name,), comment)
 
 
-def change(session: Session, edit: Edit, coming: Tuple[str, ...], going: Tuple[str, ...], comment: str) -> None:
+def change(session: Session, edit: Edit, coming: tuple[str, ...], going: tuple[str, ...], comment: str) -> None:
     """Edit the configuration in force, apply it, and wait until the ledger has these holders."""
     from sundog.cli.here.configuration import brought, in_force, must_be_usable, of_holders
     from sundog.config.limits import must_suit_coordinator
@@ -222,7 +222,7 @@ def init_disk(session: Session, device: str, force: str) -> None:
     from sundog.link.key import load_key
     from sundog.link.partition.initdisk import initialise
     cluster = on_disk()
-    nodes: List[str] = sorted(cluster.nodes)
+    nodes: list[str] = sorted(cluster.nodes)
     life = initialise(device, cluster.name, tuple(nodes), load_key(cluster.key_file), force)
     session.record_change()
     session.say(f"{device} is labelled for cluster {cluster.name}, life {life}",

@@ -1,6 +1,6 @@
 """`sundog rehearse`: this cluster's configuration under thousands of simulated faults."""
 import os
-from typing import Any, Dict, List, Mapping, Optional, Sequence
+from typing import Any, Mapping, Optional, Sequence
 
 import click
 
@@ -59,7 +59,7 @@ def command(session: Session, file: Optional[str], faults: int, within_s: float,
 
 
 def of_file(session: Session, file: str, faults: int, within_s: float, seed: int,
-            directory: Optional[str]) -> Dict[str, Any]:
+            directory: Optional[str]) -> dict[str, Any]:
     from sundog.rehearsal.report import rehearse
     cluster, _ = changes.from_file(session, file)
     try:
@@ -90,5 +90,5 @@ def described(found: Mapping[str, Any]) -> str:
         *([f"  and {more} more: see --json"] if more > 0 else [])])
 
 
-def listed(heading: str, causes: Sequence[Mapping[str, Any]]) -> List[str]:
+def listed(heading: str, causes: Sequence[Mapping[str, Any]]) -> list[str]:
     return ["", f"{heading}:", *(f"  {one['fault']}: {', '.join(one['groups'])}" for one in causes)] if causes else []

@@ -1,6 +1,6 @@
 """`sundog restore`: rebuild this host's part of a cluster from a backup."""
 import contextlib
-from typing import TYPE_CHECKING, List, Optional, Tuple
+from typing import TYPE_CHECKING, Optional
 
 import click
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 @json_option
 @pass_session
 def command(session: Session, file: str, passphrase_file: Optional[str], list_only: bool, dry_run: bool,
-            keep_votes: bool, reset_votes: bool, force: Tuple[str, ...], yes: bool) -> None:
+            keep_votes: bool, reset_votes: bool, force: tuple[str, ...], yes: bool) -> None:
     """Restore this host from the backup in FILE. Run it on each node, then start Sundog.
 
     If no node runs the cluster any more, the old votes on vote disks, witnesses and ZooKeeper are cleared, and the
@@ -78,7 +78,7 @@ def command(session: Session, file: str, passphrase_file: Optional[str], list_on
         "replaced": plan.replaced, "warnings": plan.warnings, "next": next_steps})
 
 
-def _losses(plan: "Plan") -> List[str]:
+def _losses(plan: "Plan") -> list[str]:
     """What the restore takes away of this host's own."""
     from sundog.backup.placing import KEPT
     losses = [f"replace {path}, and keep the old file as {path}{KEPT}" for path in plan.replaced]
@@ -87,7 +87,7 @@ def _losses(plan: "Plan") -> List[str]:
     return losses
 
 
-def _actions(plan: "Plan") -> List[str]:
+def _actions(plan: "Plan") -> list[str]:
     from sundog.backup.restore import KEEP
     actions = [*_losses(plan), *(holder.action for holder in plan.holders)]
     if plan.survivor:
@@ -109,12 +109,12 @@ def _confirm(session: Session, plan: "Plan") -> None:
         raise Failed("nothing was restored")
 
 
-def _lacks(plan: "Plan") -> List[str]:
+def _lacks(plan: "Plan") -> list[str]:
     from sundog.cli.here.lacks import objections
     return [f"this host is not ready yet: {text}" for text in objections(plan.cluster)]
 
 
-def _next_steps(plan: "Plan") -> List[str]:
+def _next_steps(plan: "Plan") -> list[str]:
     from sundog.backup.contents import CONSOLE
     from sundog.backup.restore import RESET
     from sundog.cli.init import starts

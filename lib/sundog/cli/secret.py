@@ -1,6 +1,6 @@
 """`sundog secret`: keep password files the same on every node."""
 import os
-from typing import Any, Dict, Optional, Tuple
+from typing import Any, Optional
 
 import click
 
@@ -91,7 +91,7 @@ def _change(session: Session, name: str, value: Optional[str], force: bool, dry_
                      "correct the cause; the cluster tries again by itself")
 
 
-def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool) -> Dict[str, Any]:
+def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool) -> dict[str, Any]:
     """Without a coordinator. It sends the secret to the other nodes when it starts."""
     from sundog.backup.audit import record
     from sundog.cli.here import configuration
@@ -111,7 +111,7 @@ def _change_locally(name: str, value: Optional[str], force: bool, dry_run: bool)
     return {"ok": True, "name": name, "file": store.path(name), "hosts": hosts, "changed": changed}
 
 
-def _describe(answer: Dict[str, Any], removes: bool, dry_run: bool) -> str:
+def _describe(answer: dict[str, Any], removes: bool, dry_run: bool) -> str:
     action = f"{'would be' if dry_run else 'is'} {'removed' if removes else 'set'}"
     done = [node for node, host in answer["hosts"].items() if not host["error"]]
     lines = [f"secret {answer['name']} {action} on {', '.join(done)}: {answer['file']}"]
@@ -140,6 +140,6 @@ def list_secrets(session: Session) -> None:
     session.say("\n".join([text, *answer["unreached"].values()]), answer)
 
 
-def _row(secret: Dict[str, Any]) -> Tuple[str, ...]:
+def _row(secret: dict[str, Any]) -> tuple[str, ...]:
     hosts = ", ".join(f"{node} {state}" for node, state in secret["hosts"].items())
     return secret["name"], "yes" if secret["in_use"] else "no", secret["time"], secret["by"], hosts

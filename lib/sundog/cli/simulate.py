@@ -1,5 +1,5 @@
 """`sundog simulate`: where the groups would go if hosts, links or vote holders failed."""
-from typing import Any, Dict, List, Mapping, Tuple
+from typing import Any, Mapping
 
 import click
 
@@ -25,7 +25,7 @@ Exit status: 0 every group would run; 1 a group would be without a home;
               help="Use a new cluster with this configuration instead of the running one.")
 @json_option
 @pass_session
-def command(session: Session, fail: Tuple[str, ...], config: str) -> None:
+def command(session: Session, fail: tuple[str, ...], config: str) -> None:
     """Show where groups would go after a failure, and which would be without a home.
 
     Nothing is changed. All that is named fails at once, in addition to what is out of order now.
@@ -43,12 +43,12 @@ def command(session: Session, fail: Tuple[str, ...], config: str) -> None:
         click.get_current_context().exit(FAILED)
 
 
-def of_file(path: str, failing: List[str]) -> Dict[str, Any]:
+def of_file(path: str, failing: list[str]) -> dict[str, Any]:
     cluster = required(read(path))
     return whatif.simulated(cluster, Nodes(), forecast.settled(cluster), outage.Present(), failing)
 
 
-def of_cluster(session: Session, failing: List[str]) -> Dict[str, Any]:
+def of_cluster(session: Session, failing: list[str]) -> dict[str, Any]:
     try:
         return dict(session.control.ask(op="simulate", fail=",".join(failing))["simulate"])
     except Refused as refused:

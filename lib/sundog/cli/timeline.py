@@ -1,6 +1,6 @@
 """`sundog timeline`: how long each phase of a group's moves took, the last one as bars."""
 from datetime import datetime
-from typing import Any, Dict, List, Optional, Sequence, Union
+from typing import Any, Optional, Sequence, Union
 
 import click
 
@@ -50,7 +50,7 @@ def command(session: Session, group: str, count: int, directory: str, files: Seq
                 {"ok": True, "group": group, **answer})
 
 
-def asked(session: Session, group: str, count: int) -> Optional[Dict[str, Any]]:
+def asked(session: Session, group: str, count: int) -> Optional[dict[str, Any]]:
     """None where the coordinator is down, or of an earlier version."""
     try:
         return session.control.ask(op="timeline", group=group, moves=count)
@@ -84,9 +84,9 @@ def took(seconds: Optional[float]) -> str:
     return "-" if seconds is None else f"{seconds:.2f} s" if seconds < 120 else show.age(seconds)
 
 
-def bars(move: Move, width: int) -> List[str]:
+def bars(move: Move, width: int) -> list[str]:
     """A line for each phase, and below it one for each of its resources."""
-    rows: List[Union[Phase, Step]] = []
+    rows: list[Union[Phase, Step]] = []
     for phase in move.phases:
         rows += [phase, *phase.steps]
     names = ["  " * (1 + isinstance(row, Step)) + show.printable(row.text) for row in rows]

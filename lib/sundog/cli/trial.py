@@ -4,7 +4,7 @@ import signal
 import sys
 import time
 from contextlib import ExitStack, contextmanager
-from typing import Any, Dict, Iterator, List, Sequence, TextIO, Union
+from typing import Any, Iterator, Sequence, TextIO, Union
 
 import click
 
@@ -103,7 +103,7 @@ def command(session: Session, address: str, other: str, ssh: str, zone_brand: st
             Served(here.run, here.player).serve(0, 1)
         return 0
     with ExitStack() as stack:
-        hosts: List[Union[Here, Far]] = [here]
+        hosts: list[Union[Here, Far]] = [here]
         stack.callback(here.close)
         if other:
             hosts.append(Far(other, ssh, here.run.is_over, log))
@@ -131,18 +131,18 @@ def command(session: Session, address: str, other: str, ssh: str, zone_brand: st
     return said(session, outcomes, path, not_tried(facts))
 
 
-def not_tried(facts: Sequence[Dict[str, Any]]) -> List[str]:
+def not_tried(facts: Sequence[dict[str, Any]]) -> list[str]:
     """Return a line for each host whose coordinator the trial leaves alone."""
     return [f"The coordinator and SMF instances are not tried on {one['name']}: {one['coordinator_obstacle']}."
             for one in facts if one.get("coordinator_obstacle")]
 
 
-def brands_of(facts: Sequence[Dict[str, Any]]) -> List[str]:
+def brands_of(facts: Sequence[dict[str, Any]]) -> list[str]:
     """Those that each host has."""
     return [name for name in facts[0]["brands"] if all(name in one["brands"] for one in facts)]
 
 
-def begin(hosts: Hosts, facts: Sequence[Dict[str, Any]], wanted: Wanted) -> None:
+def begin(hosts: Hosts, facts: Sequence[dict[str, Any]], wanted: Wanted) -> None:
     """See that nothing is in the way, and that no other trial begins. Raises Failed, TrialFailed."""
     if len(hosts) > 1:
         one, other = facts
@@ -178,7 +178,7 @@ def reporting(path: str) -> Iterator[TextIO]:
         raise Failed(f"{path}: {error.strerror}", "name another file: --report FILE") from None
 
 
-def assumed() -> List[str]:
+def assumed() -> list[str]:
     """What 'sundog check --here' finds on this host, for the report."""
     from sundog.cli.here import table
     from sundog.resource import names
@@ -206,7 +206,7 @@ def chosen(known: Sequence[str], address: str, brand: str, install: str, no_zone
     return Wanted(brand, install, zone.WAYS.get(brand, zone.OTHER).size, address)
 
 
-def plan(facts: Sequence[Dict[str, Any]], wanted: Wanted) -> str:
+def plan(facts: Sequence[dict[str, Any]], wanted: Wanted) -> str:
     names = [str(one["name"]) for one in facts]
     lines = [f"On this host ({names[0]}) {f'and on {names[1]} ' if names[1:] else ''}the trial makes, and takes away "
              "again:", f"  a pool {NAME} in a file in {FOLDER}, which grows up to {wanted.size >> 20} MB"]
@@ -237,7 +237,7 @@ def last(here: Here, hosts: Hosts) -> Outcome:
     """Take all away, whatever has happened; who asks for the end once more has it when nothing is left."""
     here.run.finish()
     begun = time.monotonic()
-    wrong: List[str] = []
+    wrong: list[str] = []
     for host in hosts:
         try:
             wrong += [f"{host.name}: {text}" for text in host.do("clean")]
@@ -274,10 +274,10 @@ def told(session: Session, one: Outcome) -> None:
     tell(session, f"{one.verdict:7s} {one.took_s:6.1f} s  {one.text}" + (f": {one.said}" if one.said else ""))
 
 
-def said(session: Session, outcomes: List[Outcome], path: str, left_out: Sequence[str] = ()) -> int:
+def said(session: Session, outcomes: list[Outcome], path: str, left_out: Sequence[str] = ()) -> int:
     """The end of it; the exit status."""
     ok = all(one.verdict == PASSED for one in outcomes)
-    steps: List[Dict[str, Any]] = [{"step": one.text, "verdict": one.verdict, "said": one.said,
+    steps: list[dict[str, Any]] = [{"step": one.text, "verdict": one.verdict, "said": one.said,
                                     "took_s": round(one.took_s, 3)} for one in outcomes]
     text = f"{report.summary(outcomes)}; the report is in {path}"
     ended = any(one.is_ended for one in outcomes)

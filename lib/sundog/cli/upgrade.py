@@ -3,7 +3,7 @@ import shlex
 import subprocess
 import time
 from contextlib import contextmanager, suppress
-from typing import Any, Dict, Iterator, List, Mapping, Optional, Sequence, Tuple
+from typing import Any, Iterator, Mapping, Optional, Sequence
 
 import click
 
@@ -29,7 +29,7 @@ _INSTALL_S = 1800                       # a host's share of the stretch, which m
 _STDERR = 2
 
 
-def _words(context: click.Context, option: click.Parameter, value: str) -> List[str]:
+def _words(context: click.Context, option: click.Parameter, value: str) -> list[str]:
     if value and "{node}" not in value:
         raise click.BadParameter("write {node} where the host's name goes: 'ssh root@{node}'", context, option)
     try:
@@ -51,7 +51,7 @@ def _words(context: click.Context, option: click.Parameter, value: str) -> List[
 @click.option("--dry-run", "-n", is_flag=True, help="Say what would be done, and do nothing.")
 @json_option
 @pass_session
-def command(session: Session, nodes: Tuple[str, ...], line: str, via: List[str], factor: float, within_s: int,
+def command(session: Session, nodes: tuple[str, ...], line: str, via: list[str], factor: float, within_s: int,
             dry_run: bool) -> None:
     """Upgrade Sundog host by host, while all groups run.
 
@@ -74,7 +74,7 @@ def command(session: Session, nodes: Tuple[str, ...], line: str, via: List[str],
         session.say(plan, {"ok": True, "plan": [{"node": node, "command": call} for node, call in calls.items()]})
         return
     _tell(session, plan)
-    done: List[Dict[str, Any]] = []
+    done: list[dict[str, Any]] = []
     session.facts["hosts"] = done
     with _patience(session, first, factor, len(order) * _INSTALL_S):
         for node, call in calls.items():
@@ -89,13 +89,13 @@ def command(session: Session, nodes: Tuple[str, ...], line: str, via: List[str],
     session.say(f"{count} of {len(done)} hosts upgraded; all is well", {"ok": True, "hosts": done})
 
 
-def in_order(status: Status) -> List[str]:
+def in_order(status: Status) -> list[str]:
     """A package that does not work shows first where it costs least."""
     owners = [group["owner"] for group in status["groups"].values() if group["state"] != "offline"]
     return sorted(status["nodes"], key=lambda node: (node == status["node"], owners.count(node), node))
 
 
-def troubles(status: Status, before: Status) -> List[str]:
+def troubles(status: Status, before: Status) -> list[str]:
     """Why no further host may be touched."""
     found = [] if status["leader"] else ["there is no leader"]
     for name, node in status["nodes"].items():
@@ -122,7 +122,7 @@ def _must_be_ready(status: Status, order: Sequence[str]) -> None:
         raise Failed(f"nothing is upgraded: {'; '.join(wrong)}", "see sundog status, and try again when all is well")
 
 
-def _way(via: Sequence[str], node: str, here: str) -> List[str]:
+def _way(via: Sequence[str], node: str, here: str) -> list[str]:
     return [word.replace("{node}", node) for word in via] or (["/bin/sh", "-c"] if node == here else ["ssh", node])
 
 
@@ -153,7 +153,7 @@ def _patience(session: Session, status: Status, factor: float, for_s: int) -> It
                 stretched(session, 1, 0)
 
 
-def _upgrade(session: Session, node: str, call: Sequence[str], within_s: float, go_on: str) -> Dict[str, Any]:
+def _upgrade(session: Session, node: str, call: Sequence[str], within_s: float, go_on: str) -> dict[str, Any]:
     before = session.control.status()
     began = time.monotonic()
     _tell(session, f"{node}: upgrading")

@@ -3,7 +3,6 @@
 Monitors of other makes match codes, so neither a code nor its number ever changes its meaning; a new one gets the next
 number. docs/reference/events.md is written from here (pkg/generate). L is the cluster's `timing.timeout`.
 """
-from typing import Dict
 
 from sundog.codes.access import ACCESS
 from sundog.codes.changes import CHANGES
@@ -27,4 +26,4 @@ SECTIONS = {"The cluster": CLUSTER, "A group's way": GROUPS, "Fencing": FENCING,
             "Rights and the console": ACCESS,
             "Time-outs and stopped coordinators": UPKEEP,
             "Placement": PLACEMENT}
-CODES: Dict[str, Code] = {name: code for codes in SECTIONS.values() for name, code in codes.items()}
+CODES: dict[str, Code] = {name: code for codes in SECTIONS.values() for name, code in codes.items()}

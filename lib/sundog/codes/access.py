@@ -1,9 +1,8 @@
 """Codes of rights and of the console's own journal."""
-from typing import Dict
 
 from sundog.codes.code import ERROR, NOTICE, WARNING, Code
 
-ACCESS: Dict[str, Code] = {
+ACCESS: dict[str, Code] = {
     "DENIED": Code(
         310, NOTICE, "the node that was asked",
         "a user asked for a change without the right to it, or too often; at most ten entries a minute for each user",

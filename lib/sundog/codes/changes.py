@@ -1,9 +1,8 @@
 """Codes of changes to the configuration, and of the nightly preflight."""
-from typing import Dict
 
 from sundog.codes.code import ERROR, NOTICE, WARNING, Code
 
-CHANGES: Dict[str, Code] = {
+CHANGES: dict[str, Code] = {
     "RESOURCE-ADDED": Code(290, NOTICE, "owner", "a resource that was added to a running group has started"),
     "RESOURCE-NOT-ADDED": Code(
         291, ERROR, "owner",

@@ -1,9 +1,8 @@
 """Codes of the cluster as a whole: who leads, who is in it, who votes."""
-from typing import Dict
 
 from sundog.codes.code import ERROR, NOTICE, WARNING, Code
 
-CLUSTER: Dict[str, Code] = {
+CLUSTER: dict[str, Code] = {
     "LEADER-ELECTED": Code(1, NOTICE, "the new leader", "a majority of vote holders has acknowledged it"),
     "LEADER-LOST": Code(
         2, WARNING, "the old leader",

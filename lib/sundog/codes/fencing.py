@@ -1,9 +1,8 @@
 """Codes of fence devices."""
-from typing import Dict
 
 from sundog.codes.code import ERROR, NOTICE, WARNING, Code
 
-FENCING: Dict[str, Code] = {
+FENCING: dict[str, Code] = {
     "WAITS-FOR-FENCE": Code(
         50, WARNING, "leader",
         "a group stays with a node that is gone until it is known to be off; says what the devices answered",

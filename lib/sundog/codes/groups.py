@@ -1,9 +1,8 @@
 """Codes of a group's way."""
-from typing import Dict
 
 from sundog.codes.code import ERROR, NOTICE, WARNING, Code
 
-GROUPS: Dict[str, Code] = {
+GROUPS: dict[str, Code] = {
     "ASSIGNED": Code(
         25, NOTICE, "leader",
         "the ledger gives a group to a node, after a confirmed stop or for the first time"),

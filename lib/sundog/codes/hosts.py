@@ -1,9 +1,8 @@
 """Codes of a host, its links, vote holders and coordinator."""
-from typing import Dict
 
 from sundog.codes.code import ERROR, NOTICE, WARNING, Code
 
-HOSTS: Dict[str, Code] = {
+HOSTS: dict[str, Code] = {
     "LINK-NO-DEVICE": Code(
         63, ERROR, "the node",
         "the device of a serial link cannot be used",

@@ -1,9 +1,8 @@
 """Codes of what hosts and clusters tell each other."""
-from typing import Dict
 
 from sundog.codes.code import ERROR, NOTICE, WARNING, Code
 
-MESSAGES: Dict[str, Code] = {
+MESSAGES: dict[str, Code] = {
     "LAST-WORDS": Code(
         230, ERROR, "the other nodes", "a host has said why it resets itself",
         "`sundog log --host NODE` has its last lines"),

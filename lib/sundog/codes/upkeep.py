@@ -1,9 +1,8 @@
 """Codes of stretched time-outs, and of groups that run without their coordinator."""
-from typing import Dict
 
 from sundog.codes.code import ERROR, NOTICE, WARNING, Code
 
-UPKEEP: Dict[str, Code] = {
+UPKEEP: dict[str, Code] = {
     "STRETCHED": Code(
         270, WARNING, "leader", "an operator has stretched the time-outs of the cluster or of a group",
         "to end it early: `sundog timeouts reset`"),

@@ -1,6 +1,6 @@
 """What is different between two configurations, told apart by what can change while the cluster runs."""
 from dataclasses import dataclass, field, replace
-from typing import Dict, List, Mapping, Tuple, Union
+from typing import Mapping, Union
 
 from sundog.config.model import Cluster, DiskLink, Group, LanLink, Monitor, Rules, SerialLink, Steps, Watch
 
@@ -10,20 +10,20 @@ Link = Union[LanLink, Monitor, SerialLink, DiskLink]
 @dataclass(frozen=True)
 class Diff:
     """Names of groups, and of the file's sections; all empty if the two mean the same."""
-    added: Tuple[str, ...]
-    removed: Tuple[str, ...]
-    changed: Tuple[str, ...]            # resources, their parameters or the files they name
-    preference: Tuple[str, ...]         # only where it runs: nothing to stop for
-    live: Tuple[str, ...]               # sections besides groups that take effect at once
-    fixed: Tuple[str, ...]              # sections that cannot change while the cluster runs, in this version
-    coming: Tuple[str, ...] = ()        # nodes
-    going: Tuple[str, ...] = ()
-    extended: Tuple[str, ...] = ()      # of `changed`: resources are added, and the others stay as they are
+    added: tuple[str, ...]
+    removed: tuple[str, ...]
+    changed: tuple[str, ...]            # resources, their parameters or the files they name
+    preference: tuple[str, ...]         # only where it runs: nothing to stop for
+    live: tuple[str, ...]               # sections besides groups that take effect at once
+    fixed: tuple[str, ...]              # sections that cannot change while the cluster runs, in this version
+    coming: tuple[str, ...] = ()        # nodes
+    going: tuple[str, ...] = ()
+    extended: tuple[str, ...] = ()      # of `changed`: resources are added, and the others stay as they are
     # Of `changed`: some resources have to stop, and others can run on.
-    partial: Tuple[str, ...] = field(default=(), compare=False)
+    partial: tuple[str, ...] = field(default=(), compare=False)
 
     @property
-    def heartbeats(self) -> Tuple[str, ...]:
+    def heartbeats(self) -> tuple[str, ...]:
         """Those of `live` on which it depends whether hosts hear each other."""
         return tuple(section for section in self.live if section in ("timing", "nodes", "links"))
 
@@ -77,7 +77,7 @@ def diff(old: Cluster, new: Cluster) -> Diff:
         going=tuple(name for name in old.nodes if name not in new.nodes))
 
 
-def affected(old: Cluster, new: Cluster, name: str) -> List[str]:
+def affected(old: Cluster, new: Cluster, name: str) -> list[str]:
     """The resources of a group of `old` that have to stop: those that change or are removed, and their dependents."""
     before = old.groups[name].resources
     after = new.groups[name].resources
@@ -90,7 +90,7 @@ def affected(old: Cluster, new: Cluster, name: str) -> List[str]:
         found |= dependents
 
 
-def _looked_after(group: Group) -> Mapping[str, Tuple[Watch, Steps]]:
+def _looked_after(group: Group) -> Mapping[str, tuple[Watch, Steps]]:
     return {one.name: (one.watch, one.steps) for one in group.resources}
 
 
@@ -100,7 +100,7 @@ def _monitors(group: Group) -> Mapping[str, Monitor]:
 
 def _links(cluster: Cluster, other: Cluster) -> Mapping[str, Link]:
     """The links without what concerns only nodes that the other configuration does not have."""
-    found: Dict[str, Link] = {}
+    found: dict[str, Link] = {}
     for name, link in cluster.links.items():
         if not isinstance(link, LanLink):
             devices = {node: device for node, device in link.devices.items() if node in other.nodes}
@@ -111,7 +111,7 @@ def _links(cluster: Cluster, other: Cluster) -> Mapping[str, Link]:
     return found
 
 
-def work(cluster: Cluster, group: Group) -> Tuple[Group, Mapping[str, str]]:
+def work(cluster: Cluster, group: Group) -> tuple[Group, Mapping[str, str]]:
     """What a group runs, without where: its resources as a set, and the texts of the files that they name."""
     resources = tuple(sorted(group.resources, key=lambda resource: resource.name))
     named = {word for resource in resources for word in resource.words}
@@ -119,5 +119,5 @@ def work(cluster: Cluster, group: Group) -> Tuple[Group, Mapping[str, str]]:
     return replace(group, nodes=(), failback="", resources=resources), files
 
 
-def placing(group: Group) -> Tuple[Tuple[str, ...], str, Rules]:
+def placing(group: Group) -> tuple[tuple[str, ...], str, Rules]:
     return group.nodes, group.failback, group.rules

@@ -3,14 +3,14 @@
 The text is one that config.load reads without errors. What comes out is read again by the caller before it is used.
 """
 from functools import lru_cache, reduce
-from typing import Iterator, List, Optional, Tuple
+from typing import Iterator, Optional
 
 from yaml.nodes import MappingNode, Node, SequenceNode
 
 from sundog.config.tree import compose
 from sundog.errors import ConfigProblem
 
-Pair = Tuple[Node, Node]
+Pair = tuple[Node, Node]
 
 
 class CannotEdit(ConfigProblem):
@@ -61,7 +61,7 @@ def without_work(text: str, name: str) -> str:
     return _insert(text, _mapping(node[1]), "votes: 0") if votes is None else _replace(text, votes, "votes: 0")
 
 
-def removal_step(before: str, step: str, after: str) -> List[str]:
+def removal_step(before: str, step: str, after: str) -> list[str]:
     """Return the nodes that `after` removes, if `step` is `before` with those nodes `without_work`; else none."""
     staying = _node_names(after)
     going = [name for name in _node_names(before) if name not in staying]
@@ -69,7 +69,7 @@ def removal_step(before: str, step: str, after: str) -> List[str]:
     return going if step != before and any(reduce(without_work, names, before) == step for names in choices) else []
 
 
-def _node_names(text: str) -> List[str]:
+def _node_names(text: str) -> list[str]:
     nodes = _at(text, ("nodes",))
     return [key.value for key, _ in nodes[1].value] if nodes is not None and _filled(nodes[1]) else []
 
@@ -89,12 +89,12 @@ def without_node(text: str, name: str) -> str:
     return text
 
 
-def _places(root: Node) -> List[Tuple[str, ...]]:
+def _places(root: Node) -> list[tuple[str, ...]]:
     """Where a configuration has something for each node; serial lines as a whole."""
     links = _child(root, "links")
     quorum = _child(root, "quorum")
     holders = _child(quorum[1], "holders") if quorum is not None else None
-    found: List[Tuple[str, ...]] = [("fence",), ("protection", "watchdog", "addresses")]
+    found: list[tuple[str, ...]] = [("fence",), ("protection", "watchdog", "addresses")]
     for path, section in ((("links",), links), (("quorum", "holders"), holders)):
         for key, _ in section[1].value if section is not None and _filled(section[1]) else ():
             found += [(*path, key.value), (*path, key.value, "devices")]
@@ -109,7 +109,7 @@ def _is_line_of(link: Node, name: str) -> bool:
         and any(end.value == name for end in ends[1].value)
 
 
-def _at(text: str, path: Tuple[str, ...]) -> Optional[Pair]:
+def _at(text: str, path: tuple[str, ...]) -> Optional[Pair]:
     node = _root(text)
     pair = None
     for key in path:
@@ -144,7 +144,7 @@ def _out_of_groups(text: str, name: str) -> str:
     return "".join((*kept, text[done:]))
 
 
-def _mentions_in_groups(text: str, name: str) -> Iterator[Tuple[int, int]]:
+def _mentions_in_groups(text: str, name: str) -> Iterator[tuple[int, int]]:
     """Yield the ranges of the text that `_out_of_groups` cuts out, in order."""
     groups = _child(_root(text), "groups")
     for _, group in groups[1].value if groups is not None and _filled(groups[1]) else ():
@@ -169,7 +169,7 @@ def _root(text: str) -> Node:
 
 
 def _child(node: Node, key: str) -> Optional[Pair]:
-    pairs: List[Pair] = node.value if isinstance(node, MappingNode) else []
+    pairs: list[Pair] = node.value if isinstance(node, MappingNode) else []
     return next((pair for pair in pairs if pair[0].value == key), None)
 
 

@@ -4,7 +4,7 @@ Each is a str, kept as it was written, made by `parse`, which raises BadValue wi
 Parameters classes of resource types annotate their fields with them. SMF methods import this page at every start of a
 resource: it imports nothing but the errors, and what one kind alone needs it imports when that kind is parsed.
 """
-from typing import ClassVar, Sequence, Tuple, Type, TypeVar
+from typing import ClassVar, Sequence, TypeVar
 
 from sundog.errors import ConfigProblem
 from sundog.text import shorten
@@ -42,7 +42,7 @@ class Field(str):
     before_address: ClassVar[bool] = False
 
     @classmethod
-    def parse(cls: Type[F], text: str) -> F:
+    def parse(cls: type[F], text: str) -> F:
         """`text` as this kind. Raises BadValue."""
         wrong = cls.objection(text)
         if wrong:
@@ -74,7 +74,7 @@ class Field(str):
         return str(self)
 
     @property
-    def beneath(self) -> Tuple[Tuple[str, str], ...]:
+    def beneath(self) -> tuple[tuple[str, str], ...]:
         """What it may lie on, each as `exclusive` and `identity`, the nearest first: who holds that must be needed."""
         return ()
 
@@ -237,7 +237,7 @@ class TablePath(AbsPath):
         return super().objection(text)
 
     @property
-    def beneath(self) -> Tuple[Tuple[str, str], ...]:
+    def beneath(self) -> tuple[tuple[str, str], ...]:
         """ZFS mounts a file system under its name, unless it is told otherwise."""
         parts = self.split("/")
         above = ["/".join(parts[:length]) for length in range(len(parts), 1, -1)]
@@ -278,11 +278,11 @@ class FileName(Field):
         return strangers(text, "-_./+@")
 
     @classmethod
-    def remarks(cls, text: str) -> Sequence[Tuple[str, str]]:
+    def remarks(cls, text: str) -> Sequence[tuple[str, str]]:
         return ()
 
     @classmethod
-    def refusals(cls, text: str) -> Sequence[Tuple[str, str]]:
+    def refusals(cls, text: str) -> Sequence[tuple[str, str]]:
         """Why no host can use the file, each with its remedy: errors only in a new configuration."""
         return ()
 
@@ -330,10 +330,10 @@ class Command(Field):
 
 class Quantity(Field):
     """A number with a unit."""
-    units: ClassVar[Tuple[str, ...]] = ()
+    units: ClassVar[tuple[str, ...]] = ()
 
     @classmethod
-    def split_unit(cls, text: str) -> Tuple[str, str]:
+    def split_unit(cls, text: str) -> tuple[str, str]:
         number = text.rstrip("".join(LETTERS))
         return number, text[len(number):]
 
@@ -386,7 +386,7 @@ class Size(Quantity):
 class Word(Field):
     """One of a few words: a subclass names them in `allowed`."""
     kind = "one of the words known here"
-    allowed: ClassVar[Tuple[str, ...]] = ()
+    allowed: ClassVar[tuple[str, ...]] = ()
 
     @classmethod
     def objection(cls, text: str) -> str:

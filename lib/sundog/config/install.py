@@ -7,7 +7,7 @@ A crash between two of them leaves a mixture; its digest is neither the old nor 
 """
 import contextlib
 import os
-from typing import Dict, Iterable, Mapping, Optional, Sequence
+from typing import Iterable, Mapping, Optional, Sequence
 
 from sundog.errors import ConfigProblem, SundogError
 
@@ -41,10 +41,10 @@ def install(source: str, files: Mapping[str, str], directory: str = DIRECTORY) -
     return os.path.join(directory, FILE)
 
 
-def places(source: str, files: Mapping[str, str], directory: str) -> Dict[str, str]:
+def places(source: str, files: Mapping[str, str], directory: str) -> dict[str, str]:
     """What a configuration writes below `directory`: path -> text, cluster.yaml last. Raises ConfigProblem."""
     apart = [name for name, text in files.items() if not _is_free(directory, name, text)]
-    texts: Dict[str, str] = {place(directory, name): text for name, text in files.items() if name not in apart}
+    texts: dict[str, str] = {place(directory, name): text for name, text in files.items() if name not in apart}
     texts.update((place(directory, f"{TRAVELLING}/{name}"), text) for name, text in files.items())
     if apart or _apart(directory):
         texts[os.path.join(directory, _APART)] = "\n".join(apart)

@@ -3,7 +3,7 @@
 It refuses nothing that `sundog check` takes; what values mean to each other only that knows.
 """
 import re
-from typing import Any, Dict, List, Mapping, Type
+from typing import Any, Mapping
 
 from sundog.config.fields import BadValue, Field, Word
 from sundog.config.sections.single import OF_CLUSTERS, SINGLE
@@ -16,7 +16,7 @@ SWITCHES = ["on", "off", True, False, "yes", "no", "true", "false"]
 #: A kind that takes one of these texts takes numbers: counts, ports, HTTP statuses, modes, fractions.
 _NUMBERS = ("0", "1", "7", "64", "200", "644", "0644", "4096", "100000", "0.5", "1.2")
 
-Plain = Dict[str, Any]
+Plain = dict[str, Any]
 
 
 def document(top: Section, title: str) -> Plain:
@@ -58,7 +58,7 @@ def plain(shape: Shape) -> Plain:
     return section(shape)
 
 
-def word(kind: Type[Field]) -> Plain:
+def word(kind: type[Field]) -> Plain:
     """The schema of a scalar. To an editor, a word without quotes that looks like a number or a boolean is one."""
     if issubclass(kind, Word):
         numbers = [int(text) for text in kind.allowed if text.isdigit()]
@@ -68,7 +68,7 @@ def word(kind: Type[Field]) -> Plain:
     return {"type": ["string", "number"] if numeric else "string", "description": f"{kind.kind}: {kind.example}"}
 
 
-def _takes(kind: Type[Field], value: object) -> bool:
+def _takes(kind: type[Field], value: object) -> bool:
     try:
         kind.parse(str(value).lower())
     except BadValue:
@@ -86,7 +86,7 @@ def properties(keys: Mapping[str, Key]) -> Plain:
     found: Plain = {}
     for name, key in keys.items():
         schema = plain(key.shape)
-        texts: List[str] = [text for text in (key.what, schema.get("description", "")) if text]
+        texts: list[str] = [text for text in (key.what, schema.get("description", "")) if text]
         found[name] = {**schema, "description": "; ".join(texts)} if texts else schema
     return found
 

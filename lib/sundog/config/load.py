@@ -5,7 +5,7 @@ configuration names is read from beside it, and becomes a part of the Cluster.
 """
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, Mapping, NamedTuple, Optional, Tuple
+from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.config import limits, schema, secrets, workload
 from sundog.config.fields import BadValue, quoted
@@ -36,7 +36,7 @@ DEFAULT_KEY_FILE = "/etc/sundog/key"
 class Reading(NamedTuple):
     """What came of reading a configuration. `cluster` is None exactly if one of `problems` is an error."""
     cluster: Optional[Cluster]
-    problems: Tuple[Problem, ...]
+    problems: tuple[Problem, ...]
 
 
 def load(path: str, types: Mapping[str, type]) -> Cluster:

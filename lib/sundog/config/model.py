@@ -4,7 +4,7 @@ Made only by config.load; every name in it is known to exist and every reference
 """
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import Any, ClassVar, Mapping, Optional, Tuple, Union
+from typing import Any, ClassVar, Mapping, Optional, Union
 
 from sundog import fmris
 
@@ -36,7 +36,7 @@ class Timing:
 @dataclass(frozen=True)
 class NodeSpec:
     name: str
-    addresses: Tuple[str, ...]          # one per LAN it is on
+    addresses: tuple[str, ...]          # one per LAN it is on
     votes: int = 1
     capacity: Mapping[str, float] = field(default_factory=dict, compare=False)      # a unit not named has no limit
 
@@ -81,7 +81,7 @@ class DiskHolder:
 @dataclass(frozen=True)
 class PingArbiter:
     """Rule 9: of two nodes the one that reaches `threshold` of the targets carries on without the other."""
-    targets: Tuple[str, ...]
+    targets: tuple[str, ...]
     threshold: int = 1
 
 
@@ -101,7 +101,7 @@ class ZooKeeperHolder:
     kind: ClassVar[str] = "zookeeper"
     idle: ClassVar[str] = "wait"
     name: str
-    servers: Tuple[str, ...]            # "10.0.0.5:2181", "[fd00::5]:2181"
+    servers: tuple[str, ...]            # "10.0.0.5:2181", "[fd00::5]:2181"
     path: str = "/sundog"               # the znode below which this cluster keeps its own
     user: str = ""                      # of ZooKeeper's digest authentication; "": nobody's
     password_file: str = ""
@@ -183,7 +183,7 @@ class Protection:
 class Resource:
     name: str
     type: str
-    needs: Tuple[str, ...]              # other resources of the group
+    needs: tuple[str, ...]              # other resources of the group
     params: Any                         # the type's own frozen parameters class
     # Neither changes what runs: they take effect while the group is online.
     watch: Watch = field(default=Watch(), compare=False)
@@ -191,7 +191,7 @@ class Resource:
     separator: str = field(default=fmris.COMMA, compare=False)      # in the name of its instance on this host
 
     @property
-    def words(self) -> Tuple[Any, ...]:
+    def words(self) -> tuple[Any, ...]:
         """The values of the parameters that it has, those of a list one by one."""
         values = self.params if isinstance(self.params, tuple) else vars(self.params).values()
         return tuple(word for value in values for word in (value if isinstance(value, tuple) else (value,))
@@ -204,11 +204,11 @@ class Resource:
         return float(timeout.seconds) if timeout is not None else 0.0
 
     @property
-    def holds(self) -> Tuple[str, ...]:
+    def holds(self) -> tuple[str, ...]:
         """As Group.holds, of this one alone."""
         return tuple(f"{word.exclusive} {word.identity}" for word in self.words if getattr(word, "exclusive", ""))
 
-    def held_names(self, kind: str) -> Tuple[str, ...]:
+    def held_names(self, kind: str) -> tuple[str, ...]:
         """The names of the exclusive things of one kind, such as "pool", that this resource holds."""
         return tuple(str(word) for word in self.words if getattr(word, "exclusive", "") == kind)
 
@@ -231,7 +231,7 @@ class Monitor:
     compared: bool = False              # a bad answer counts only if another host fares better
 
     @property
-    def members(self) -> Tuple[str, ...]:
+    def members(self) -> tuple[str, ...]:
         """The monitors that it combines."""
         return tuple(getattr(self.params, "of", ()))
 
@@ -242,11 +242,11 @@ class Rules:
     place: str = "order"                # or "spread", "ready"
     uses: Mapping[str, float] = field(default_factory=dict)     # unit -> amount
     priority: int = 0
-    together: Tuple[str, ...] = ()
-    apart: Tuple[str, ...] = ()
-    after: Tuple[str, ...] = ()
+    together: tuple[str, ...] = ()
+    apart: tuple[str, ...] = ()
+    after: tuple[str, ...] = ()
     start: str = "automatic"            # or "manual"
-    before: Tuple[str, ...] = ()        # the groups that are `after` this one
+    before: tuple[str, ...] = ()        # the groups that are `after` this one
     depth: int = 0                      # length of its longest chain of `after`
 
     @property
@@ -258,11 +258,11 @@ class Rules:
 @dataclass(frozen=True)
 class Group:
     name: str
-    nodes: Tuple[str, ...]              # in order of preference
-    resources: Tuple[Resource, ...]     # in the file's order
+    nodes: tuple[str, ...]              # in order of preference
+    resources: tuple[Resource, ...]     # in the file's order
     failback: str = "manual"            # or "automatic", or a window of the day: "02:00-04:00"
     # As Resource.watch: they change nothing of what runs.
-    monitors: Tuple[Monitor, ...] = field(default=(), compare=False)
+    monitors: tuple[Monitor, ...] = field(default=(), compare=False)
     rules: Rules = field(default_factory=Rules, compare=False)
 
     @property
@@ -270,12 +270,12 @@ class Group:
         return f"svc:/system/sundog/group:{self.name}"
 
     @cached_property
-    def holds(self) -> Tuple[str, ...]:
+    def holds(self) -> tuple[str, ...]:
         """What no other group may have at the same time, whatever either is called: "pool tank", "address 10.0.0.9"."""
         return tuple(sorted(thing for resource in self.resources for thing in resource.holds))
 
     @property
-    def pools(self) -> Tuple[str, ...]:
+    def pools(self) -> tuple[str, ...]:
         """The names of the group's ZFS pools."""
         return tuple(pool for resource in self.resources for pool in resource.held_names("pool"))
 
@@ -286,8 +286,8 @@ class Alert:
     name: str
     type: str
     params: Any                         # the type's own parameters class
-    when: Tuple[str, ...] = ()          # it has come to this (alerts.News); empty: of all
-    groups: Tuple[str, ...] = ()        # of which groups; empty: of all, and of hosts
+    when: tuple[str, ...] = ()          # it has come to this (alerts.News); empty: of all
+    groups: tuple[str, ...] = ()        # of which groups; empty: of all, and of hosts
     ping_s: float = 0.0                 # it gets a ping so often, and nothing else; 0: no ping
 
 
@@ -301,7 +301,7 @@ class Trigger:
 @dataclass(frozen=True)
 class Reaction:
     """What an event of another cluster does for each of `groups`: a resource is restarted, or a command run."""
-    groups: Tuple[str, ...]
+    groups: tuple[str, ...]
     restart: str
     run: str
 
@@ -310,9 +310,9 @@ class Reaction:
 class ClusterLink:
     name: str                           # of the other cluster
     key_file: str
-    addresses: Tuple[str, ...]
+    addresses: tuple[str, ...]
     port: int
-    listen: Tuple[str, ...]
+    listen: tuple[str, ...]
     send: Mapping[str, Trigger]
     receive: Mapping[str, Reaction]
 
@@ -330,14 +330,14 @@ class Cluster:
     arbiter: Optional[PingArbiter] = None
     on_double_owner: str = "stop-both"  # or "yield"
     protection: Protection = Protection()
-    fence: Mapping[str, Tuple[FenceLevel, ...]] = field(default_factory=dict)   # by node
+    fence: Mapping[str, tuple[FenceLevel, ...]] = field(default_factory=dict)   # by node
     networks: Mapping[str, str] = field(default_factory=dict)   # those without a link: name -> "10.1.0.0/24"
     alerts: Mapping[str, Alert] = field(default_factory=dict)
     cluster_links: Mapping[str, ClusterLink] = field(default_factory=dict)
     source: str = ""                    # the file's text, as it travels to the other nodes
     files: Mapping[str, str] = field(default_factory=dict)  # files it names (zones/web1.cfg) -> their text
     retired: Mapping[str, PassiveHolder] = field(default_factory=dict)     # of configurations before this
-    monitors: Tuple[Monitor, ...] = ()  # each host's own; they have no resource
+    monitors: tuple[Monitor, ...] = ()  # each host's own; they have no resource
     single: bool = False                # one host, which no lease ever resets
     separator: str = fmris.COMMA        # as Resource.separator
 

@@ -4,7 +4,7 @@ All replacements are made in one pass, so two names may be exchanged. Comments a
 """
 import re
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
-from typing import Dict, List, Mapping, NamedTuple, Optional, Set, Tuple, Union
+from typing import Mapping, NamedTuple, Optional, Union
 
 from yaml.nodes import MappingNode, Node, ScalarNode
 
@@ -20,8 +20,8 @@ Network = Union[IPv4Network, IPv6Network]
 class Result(NamedTuple):
     """`kept`: the addresses that the overlay does not cover, but for those in lines of comment."""
     source: str
-    files: Dict[str, str]
-    kept: List[str]
+    files: dict[str, str]
+    kept: list[str]
 
 
 class Overlay:
@@ -30,10 +30,10 @@ class Overlay:
     def __init__(self, text: str, name: str) -> None:
         self._name = name
         self._cluster = ""
-        self._names: Dict[str, str] = {}
-        self._networks: Dict[Network, Network] = {}
-        self._unused: Dict[object, Node] = {}
-        self._kept: Set[str] = set()
+        self._names: dict[str, str] = {}
+        self._networks: dict[Network, Network] = {}
+        self._unused: dict[object, Node] = {}
+        self._kept: set[str] = set()
         for key, value in self._pairs(compose(text, name, f"its keys are {', '.join(KEYS)}")):
             if key.value not in KEYS:
                 raise self._wrong(key, f"unknown key {key.value!r}", f"an overlay has {', '.join(KEYS)}")
@@ -87,7 +87,7 @@ class Overlay:
         self._unused.pop(network, None)
         return str(self._networks[network][int(address) - int(network[0])])
 
-    def _pairs(self, node: Node) -> List[Tuple[Node, Node]]:
+    def _pairs(self, node: Node) -> list[tuple[Node, Node]]:
         if not isinstance(node, MappingNode):
             raise self._wrong(node, "a mapping is expected", "write 'old: new' on each line")
         seen = set()

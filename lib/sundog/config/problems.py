@@ -1,5 +1,5 @@
 """What is wrong with a configuration: one Problem for each mistake, with its place; a ConfigError for all of them."""
-from typing import Any, Dict, NamedTuple, Optional, Tuple
+from typing import Any, NamedTuple, Optional
 
 from sundog.errors import ConfigProblem
 
@@ -26,7 +26,7 @@ class Problem(NamedTuple):
         said = f"{self.file}:{self.mark.line}:{self.mark.column}: {self.severity}: {self.text}"
         return f"{said}; {self.remedy}" if self.remedy else said
 
-    def plain(self) -> Dict[str, Any]:
+    def plain(self) -> dict[str, Any]:
         """As data."""
         return {"severity": self.severity, "file": self.file, "line": self.mark.line, "column": self.mark.column,
                 "text": self.text, "remedy": self.remedy}
@@ -35,7 +35,7 @@ class Problem(NamedTuple):
 class ConfigError(ConfigProblem):
     """The configuration cannot be used. `problems` has all errors and warnings in the file's order."""
 
-    def __init__(self, problems: Tuple[Problem, ...], said: Optional[str] = None) -> None:
+    def __init__(self, problems: tuple[Problem, ...], said: Optional[str] = None) -> None:
         errors = [problem for problem in problems if problem.severity == ERROR]
         super().__init__(str(errors[0]) if errors else "the configuration cannot be used", said=said)
         self.problems = problems

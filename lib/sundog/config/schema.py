@@ -1,11 +1,11 @@
 """What a configuration looks like: the tables of its sections, in the language of shape.py.
 
 A resource type's keys come from its parameters class: a typing.NamedTuple or frozen dataclass whose fields are
-annotated with str, a kind of fields.py, int, Tuple[one of these, ...], or Optional of these; a field with a default may
+annotated with str, a kind of fields.py, int, tuple[one of these, ...], or Optional of these; a field with a default may
 be left out. Annotated[one of these, "what it is", "what holds without it"] tells a reader.
 """
 import typing
-from typing import Annotated, Any, Callable, ClassVar, Dict, List, Mapping, Union
+from typing import Annotated, Any, Callable, ClassVar, Mapping, Union
 
 from sundog.config.fields import AbsPath, Address, Duration, Field, Name, Network, Word
 from sundog.config.sections import (
@@ -117,7 +117,7 @@ def section_of(params: type, own: Mapping[str, Key]) -> Section:
     return Section(keys)
 
 
-def defaults_of(params: Any) -> Dict[str, Any]:
+def defaults_of(params: Any) -> dict[str, Any]:
     if hasattr(params, "_field_defaults"):
         return dict(params._field_defaults)
     import dataclasses
@@ -145,9 +145,9 @@ def shape_of(hint: Any, where: str) -> Shape:
     raise TypeError(f"{where}: {hint!r} is not a kind of word")
 
 
-def sections(top: Section) -> Dict[str, str]:
+def sections(top: Section) -> dict[str, str]:
     """Every key of the format -> where it belongs, to tell a misplaced key from a misspelt one."""
-    places: Dict[str, List[str]] = {}
+    places: dict[str, list[str]] = {}
 
     def visit(shape: Shape, path: str) -> None:
         if isinstance(shape, Section):

@@ -4,7 +4,7 @@ A shape reads a YAML node and returns what it found, with places; what does not 
 so that one run finds every mistake. What values mean to each other is not known here.
 """
 from dataclasses import dataclass, field
-from typing import Any, Callable, Dict, Iterator, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple, Type, Union
+from typing import Any, Callable, Iterator, Mapping, NamedTuple, Optional, Sequence, Union
 
 from yaml.nodes import MappingNode, Node, ScalarNode, SequenceNode
 
@@ -27,13 +27,13 @@ class Found(NamedTuple):
     key: Mark
 
 
-class Record(Dict[str, Found]):
+class Record(dict[str, Found]):
     """What a section or a mapping of names held; keys whose values did not fit are in `names` only."""
 
     def __init__(self, mark: Mark) -> None:
         super().__init__()
         self.mark = mark
-        self.names: Dict[str, Mark] = {}
+        self.names: dict[str, Mark] = {}
 
     def value(self, key: str, default: Any = None) -> Any:
         return self[key].value if key in self else default
@@ -43,7 +43,7 @@ class Record(Dict[str, Found]):
         found = self.value(key)
         return found if isinstance(found, Record) else Record(self.mark)
 
-    def records(self) -> Iterator[Tuple[str, "Record"]]:
+    def records(self) -> Iterator[tuple[str, "Record"]]:
         return ((name, found.value) for name, found in self.items() if isinstance(found.value, Record))
 
 
@@ -64,7 +64,7 @@ def is_plain(node: Node, *tags: str) -> bool:
     return isinstance(node, ScalarNode) and node.style is None and node.tag in tags
 
 
-def cut_off(node: Node) -> Set[Node]:
+def cut_off(node: Node) -> set[Node]:
     """Return the values whose key is the rest of the value before it, as in {options: noatime,logging}."""
     return {own for (_, before), (key, own) in zip(node.value, node.value[1:])
             if own.value == "" and isinstance(before, ScalarNode)
@@ -78,7 +78,7 @@ class Report:
         self.file = file
         self.in_force = in_force
         self.elsewhere = elsewhere          # key -> the section that has it, to tell misplaced from misspelt
-        self.problems: List[Problem] = []
+        self.problems: list[Problem] = []
 
     def say(self, mark: Mark, text: str, remedy: str = "", severity: str = ERROR) -> None:
         self.problems.append(Problem(severity, self.file, mark, text, remedy))
@@ -95,7 +95,7 @@ class Report:
 @dataclass(frozen=True)
 class Scalar:
     """One word of a kind."""
-    kind: Type[Field]
+    kind: type[Field]
 
     def read(self, node: Node, report: Report, path: str) -> Optional[Field]:
         if not isinstance(node, ScalarNode) or is_plain(node, NULL):
@@ -140,7 +140,7 @@ class ListOf:
     item: "Shape"
     least: int = 0
 
-    def read(self, node: Node, report: Report, path: str) -> Optional[Tuple[Found, ...]]:
+    def read(self, node: Node, report: Report, path: str) -> Optional[tuple[Found, ...]]:
         if not isinstance(node, SequenceNode):
             remedy = f"write [{node.value}]" if isinstance(node, ScalarNode) and node.tag != NULL else "write [a, b]"
             if isinstance(node, MappingNode):
@@ -163,7 +163,7 @@ class ListOrWord(ListOf):
     """A list that is not empty, or one word that stands for all. The word's value is the empty tuple."""
     word: str = ""
 
-    def read(self, node: Node, report: Report, path: str) -> Optional[Tuple[Found, ...]]:
+    def read(self, node: Node, report: Report, path: str) -> Optional[tuple[Found, ...]]:
         if isinstance(node, ScalarNode) and node.value.lower() == self.word:
             return ()
         return super().read(node, report, path) or None
@@ -228,7 +228,7 @@ class Named:
     """A mapping whose keys are names that the operator gives."""
     item: "Shape"
     least: int = 0
-    names: Type[Field] = Name
+    names: type[Field] = Name
 
     def read(self, node: Node, report: Report, path: str) -> Optional[Record]:
         pairs = mapping(node, report, path, "of names")
@@ -311,13 +311,13 @@ class OnOff:
 Shape = Union[Scalar, Integer, ListOf, Section, Named, Typed, Switch, OnOff]
 
 
-def mapping(node: Node, report: Report, path: str, of: str) -> Optional[List[Tuple[str, Mark, Node]]]:
+def mapping(node: Node, report: Report, path: str, of: str) -> Optional[list[tuple[str, Mark, Node]]]:
     """The pairs of a mapping, each key once. None, and a problem, if the node is none."""
     if not isinstance(node, MappingNode):
         report.say(mark_of(node), f"{path} is {kind_of(node)}, not a mapping {of}", "write 'key: value' below it")
         return None
-    first: Dict[str, Mark] = {}
-    pairs: List[Tuple[str, Mark, Node]] = []
+    first: dict[str, Mark] = {}
+    pairs: list[tuple[str, Mark, Node]] = []
     for key, value in node.value:
         mark = mark_of(key)
         if isinstance(key, ScalarNode) and ":" in key.value and is_plain(key, TEXT) and is_plain(value, NULL):

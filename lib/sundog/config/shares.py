@@ -1,5 +1,5 @@
 """Shares inside one another. NFS refuses a folder above or below any active share of its file system (libshare.c)."""
-from typing import Callable, Dict, Iterable, Iterator, List, NamedTuple, Set, Tuple
+from typing import Callable, Iterable, Iterator, NamedTuple
 
 from sundog.config.fields import TablePath
 from sundog.config.problems import WARNING, Mark
@@ -19,7 +19,7 @@ class SharedPath(NamedTuple):
         return f"{self.path} of {self.group}.{self.resource}"
 
 
-def check_nesting(top: Record, boundaries: Set[str], needs: Callable[[str, Record], Set[str]], report: Report) -> None:
+def check_nesting(top: Record, boundaries: set[str], needs: Callable[[str, Record], set[str]], report: Report) -> None:
     """Only warns: the two folders may be on different file systems, which the configuration need not show.
 
     `boundaries`: the mount points that it does show. `needs`: all that a resource of a group needs.
@@ -50,9 +50,9 @@ def check_nesting(top: Record, boundaries: Set[str], needs: Callable[[str, Recor
                    remedy, WARNING)
 
 
-def nested(shares: List[SharedPath]) -> Iterator[Tuple[SharedPath, SharedPath]]:
+def nested(shares: list[SharedPath]) -> Iterator[tuple[SharedPath, SharedPath]]:
     """Yield each share with each one inside it."""
-    by_path: Dict[str, List[SharedPath]] = {}
+    by_path: dict[str, list[SharedPath]] = {}
     for share in shares:
         by_path.setdefault(share.path, []).append(share)
     for inner in shares:
@@ -73,5 +73,5 @@ def is_inside(path: str, folder: str) -> bool:
     return path.startswith(f"{folder}/")
 
 
-def nodes(groups: Record, group: str) -> Set[str]:
+def nodes(groups: Record, group: str) -> set[str]:
     return {str(found.value) for found in groups.record(group).value("nodes", ())}

@@ -1,5 +1,5 @@
 """A resource's parameters as they are written into its SMF instance, and the limit on their length."""
-from typing import Any, Optional, Tuple
+from typing import Any, Optional
 
 from sundog.config.fields import FileName
 from sundog.kinds import CARRIED
@@ -20,7 +20,7 @@ def placed(value: Any) -> Any:
     return f"{CARRIED}/{value}" if isinstance(value, FileName) else value
 
 
-def too_long(key: str, value: Any) -> Optional[Tuple[str, str]]:
+def too_long(key: str, value: Any) -> Optional[tuple[str, str]]:
     """The problem and its remedy if svccfg cannot read this parameter. `key` names it in the message."""
     text = written(value)
     size = len(text.encode(errors="replace")) + text.count('"') + text.count("\\")

@@ -2,7 +2,7 @@
 
 The rules behind it: docs/reference/quorum.md and docs/safety.md.
 """
-from typing import Any, Dict, List, NamedTuple, Tuple
+from typing import Any, NamedTuple
 
 from sundog.config.model import Cluster, DiskHolder, PingArbiter, ZooKeeperHolder
 from sundog.config.sections import arbiter
@@ -20,7 +20,7 @@ OF_A_FENCE = "a fence device that says off means it, and a disk that shows no ke
 OF_A_DISK = "a read of a shared partition sees what was written last: no cache without a battery"
 OF_PING = "of two nodes that do not hear each other no more than one reaches the targets"
 
-Said = Tuple[str, Tuple[str, ...], Tuple[str, ...]]     # votes, protects, leaves
+Said = tuple[str, tuple[str, ...], tuple[str, ...]]     # votes, protects, leaves
 
 
 class Voter(NamedTuple):
@@ -33,11 +33,11 @@ class Voter(NamedTuple):
 
 class Survival(NamedTuple):
     """`votes`: who votes, as a sentence; the others are what is survived, what is not, and what is assumed."""
-    voters: Tuple[Voter, ...]
+    voters: tuple[Voter, ...]
     votes: str
-    protects: Tuple[str, ...]
-    leaves: Tuple[str, ...]
-    assumes: Tuple[str, ...]
+    protects: tuple[str, ...]
+    leaves: tuple[str, ...]
+    assumes: tuple[str, ...]
 
     @property
     def majority(self) -> int:
@@ -47,23 +47,23 @@ class Survival(NamedTuple):
     def may_fail(self) -> int:
         return len(self.voters) - self.majority
 
-    def lines(self) -> Tuple[str, ...]:
+    def lines(self) -> tuple[str, ...]:
         owners = "possible as said, otherwise excluded" if OF_PING in self.assumes else "excluded"
         return (f"votes: {self.votes}", f"protects from: {'; '.join(self.protects)}",
                 f"does not protect from: {'; '.join(self.leaves)}",
                 f"two owners: {owners} while what docs/safety.md assumes is true (--explain lists it)")
 
-    def assumptions(self) -> Tuple[str, ...]:
+    def assumptions(self) -> tuple[str, ...]:
         return tuple(f"assumed: {one}" for one in self.assumes)
 
-    def plain(self) -> Dict[str, Any]:
+    def plain(self) -> dict[str, Any]:
         """As data."""
         return {"voters": [one._asdict() for one in self.voters], "majority": self.majority, "may_fail": self.may_fail,
                 "protects_from": list(self.protects), "does_not_protect_from": list(self.leaves),
                 "assumes": list(self.assumes)}
 
 
-def voters(cluster: Cluster) -> Tuple[Voter, ...]:
+def voters(cluster: Cluster) -> tuple[Voter, ...]:
     return (*(Voter(node.name, "node") for node in cluster.nodes.values() if node.votes),
             *(Voter(holder.name, holder.kind) for holder in cluster.holders.values()),
             *((Voter(arbiter.NAME, "ping"),) if cluster.arbiter is not None else ()))
@@ -81,7 +81,7 @@ def survival(cluster: Cluster) -> Survival:
     return Survival(found, *_of_majorities(cluster, found), (*assumed, OF_A_DISK) if disks else assumed)
 
 
-def fragile(cluster: Cluster) -> List[str]:
+def fragile(cluster: Cluster) -> list[str]:
     """Return a warning if the cluster has several nodes, and its votes tolerate no failure."""
     found = voters(cluster)
     if len(cluster.nodes) < 2 or len(found) > 2 or any(one.kind == "zookeeper" for one in found):
@@ -90,7 +90,7 @@ def fragile(cluster: Cluster) -> List[str]:
             f"has no quorum and {STOPS}; add a vote with 'sundog quorum add', or another node"]
 
 
-def _of_majorities(cluster: Cluster, found: Tuple[Voter, ...]) -> Said:
+def _of_majorities(cluster: Cluster, found: tuple[Voter, ...]) -> Said:
     count = len(found)
     who = list(map(str, found))
     majority = count // 2 + 1
@@ -113,7 +113,7 @@ def _of_majorities(cluster: Cluster, found: Tuple[Voter, ...]) -> Said:
     return votes, tuple(protects) or ("no failure of a vote",), (f"{leaves}: {STOPS}", *_alone_with_disks(found))
 
 
-def _alone_with_disks(found: Tuple[Voter, ...]) -> Tuple[str, ...]:
+def _alone_with_disks(found: tuple[Voter, ...]) -> tuple[str, ...]:
     """With too many disks a leader that only they hear goes on, against all other nodes."""
     disks = [str(one) for one in found if one.kind == "disk"]
     nodes = sum(one.kind == "node" for one in found)
@@ -125,7 +125,7 @@ def _alone_with_disks(found: Tuple[Voter, ...]) -> Tuple[str, ...]:
 
 def _of_an_ensemble(servers: int) -> Said:
     majority = servers // 2 + 1
-    protects: List[str] = ["the loss of all nodes but one"]
+    protects: list[str] = ["the loss of all nodes but one"]
     if servers == 1:
         votes = "one server"
         lost = "the server, or of every node's path to it"
@@ -137,7 +137,7 @@ def _of_an_ensemble(servers: int) -> Said:
     return f"ZooKeeper alone, {votes}; no node votes", tuple(protects), (f"the loss of {lost}: {STOPS}",)
 
 
-def _of_ping(found: Tuple[Voter, ...], ping: PingArbiter) -> Said:
+def _of_ping(found: tuple[Voter, ...], ping: PingArbiter) -> Said:
     nodes = [one.name for one in found if one.kind == "node"]
     targets = f"{len(ping.targets)} target{'s' if len(ping.targets) > 1 else ''}"
     return (
@@ -154,5 +154,5 @@ def _any(count: int) -> str:
     return "any one" if count == 1 else f"any {count}"
 
 
-def listed(words: List[str], last: str = "and") -> str:
+def listed(words: list[str], last: str = "and") -> str:
     return f" {last} ".join([", ".join(words[:-1]), words[-1]]) if len(words) > 1 else "".join(words)

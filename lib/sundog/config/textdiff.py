@@ -6,13 +6,13 @@ that occur exactly once in both versions, such as the names of groups, and diffl
 from bisect import bisect_left
 from collections import Counter
 from difflib import Match, SequenceMatcher
-from typing import Iterator, List, Optional, Sequence, Tuple
+from typing import Iterator, Optional, Sequence
 
 #: The product of the line counts that difflib is given: of two whole texts, and of one piece.
 _SMALL_TEXTS = 1_000_000
 _SMALL_PIECES = 250_000
 
-Pair = Tuple[int, int]
+Pair = tuple[int, int]
 
 
 class LineMatcher(SequenceMatcher):     # type: ignore[type-arg]
@@ -23,12 +23,12 @@ class LineMatcher(SequenceMatcher):     # type: ignore[type-arg]
         self._old = old
         self._new = new
 
-    def get_matching_blocks(self) -> List[Match]:
+    def get_matching_blocks(self) -> list[Match]:
         old = self._old
         new = self._new
         if len(old) * len(new) <= _SMALL_TEXTS:
             return super().get_matching_blocks()
-        blocks: List[Match] = []
+        blocks: list[Match] = []
         for left, right in _equal_lines(old, new):
             last = blocks[-1] if blocks else None
             if last is not None and (last.a + last.size, last.b + last.size) == (left, right):
@@ -81,15 +81,15 @@ def _in_piece(old: Sequence[str], new: Sequence[str]) -> Iterator[Pair]:
     yield from ((len(old) - count, len(new) - count) for count in range(tail, 0, -1))
 
 
-def _anchors(old: Sequence[str], new: Sequence[str]) -> List[Pair]:
+def _anchors(old: Sequence[str], new: Sequence[str]) -> list[Pair]:
     """Return the longest run of unique lines that have the same order in both texts (patience sorting)."""
     in_old = Counter(old)
     in_new = Counter(new)
     places = {line: index for index, line in enumerate(new) if in_old[line] == 1 == in_new[line]}
     pairs = [(index, places[line]) for index, line in enumerate(old) if line in places]
-    ends: List[int] = []                # for each length of a run, the smallest index in `new` at which one ends
-    lasts: List[int] = []               # and the pair with which it ends
-    previous: List[Optional[int]] = []
+    ends: list[int] = []                # for each length of a run, the smallest index in `new` at which one ends
+    lasts: list[int] = []               # and the pair with which it ends
+    previous: list[Optional[int]] = []
     for number, (_, place) in enumerate(pairs):
         length = bisect_left(ends, place)
         previous.append(lasts[length - 1] if length else None)

@@ -2,7 +2,7 @@
 
 Every wait for a start or a stop adds these times to its own default, so that it does not end before the resource's.
 """
-from typing import Callable, Dict, Iterable
+from typing import Callable, Iterable
 
 from sundog.config.model import Cluster, Group, Resource
 
@@ -38,7 +38,7 @@ def shutdown_s(cluster: Cluster) -> float:
 
 
 def _longest_order(groups: Iterable[Group], seconds: Callable[[Group], float]) -> float:
-    total: Dict[str, float] = {}
+    total: dict[str, float] = {}
     for group in sorted(groups, key=lambda one: one.rules.depth):
         total[group.name] = seconds(group) + max((total.get(name, 0.0) for name in group.rules.after), default=0.0)
     return max(total.values(), default=0.0)
@@ -50,7 +50,7 @@ def _longest_chain(group: Group, seconds: Callable[[Resource], float]) -> float:
         return 0.0
     from graphlib import TopologicalSorter
     by_name = {one.name: one for one in group.resources}
-    total: Dict[str, float] = {}
+    total: dict[str, float] = {}
     for name in TopologicalSorter({one.name: one.needs for one in group.resources}).static_order():
         total[name] = seconds(by_name[name]) + max((total[need] for need in by_name[name].needs), default=0.0)
     return max(total.values())

@@ -1,7 +1,7 @@
 """Do nodes, links, networks and votes make a cluster? Checks over what the reader found; each says all it finds."""
 import ipaddress
 from itertools import combinations
-from typing import Dict, List, NamedTuple, Optional, Tuple, Union
+from typing import NamedTuple, Optional, Union
 
 from sundog.config.problems import WARNING, Mark
 from sundog.config.sections import arbiter, paths
@@ -23,7 +23,7 @@ class Topology:
 
     def __init__(self, top: Record) -> None:
         self.top = top
-        self.nets: List[NamedNet] = []
+        self.nets: list[NamedNet] = []
         for name, link in top.record("links").records():
             if "network" in link:
                 network, mark, _ = link["network"]
@@ -35,7 +35,7 @@ class Topology:
                          if link.value("type") == "lan") \
             and len(top.record("networks")) == len(top.record("networks").names)
         #: (node, network) -> the node's addresses in it
-        self.seats: Dict[Tuple[str, str], List[str]] = {}
+        self.seats: dict[tuple[str, str], list[str]] = {}
 
     def network_of(self, address: str) -> Optional[NamedNet]:
         ip = ipaddress.ip_address(address)
@@ -62,7 +62,7 @@ class Topology:
 
     def check_addresses(self, report: Report) -> None:
         """Every address once, each in a network, one of a node in each network."""
-        owners: Dict[str, Tuple[str, Mark]] = {}
+        owners: dict[str, tuple[str, Mark]] = {}
         for node, spec in self.top.record("nodes").records():
             for address, mark, _ in spec.value("addresses", ()):
                 if address.identity in owners:

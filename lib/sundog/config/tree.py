@@ -3,7 +3,7 @@
 What a configuration has no use for is refused here: aliases, tags, several documents, deep nesting.
 """
 import re
-from typing import Any, Dict, Optional, Tuple
+from typing import Any, Optional
 
 import yaml
 from yaml.nodes import Node
@@ -82,7 +82,7 @@ PASTED = (
      "a character that looks like a space, or like nothing, and is none", "type the line anew: it was copied"))
 
 
-def pasted(text: str) -> Optional[Tuple[Mark, str, str]]:
+def pasted(text: str) -> Optional[tuple[Mark, str, str]]:
     """What the parser may have stumbled over, though it names another place."""
     for pattern, what, remedy in PASTED:
         found = pattern.search(text)
@@ -92,7 +92,7 @@ def pasted(text: str) -> Optional[Tuple[Mark, str, str]]:
 
 
 #: PyYAML's own words -> ours, with what to do.
-PLAINLY: Dict[str, Tuple[str, str]] = {
+PLAINLY: dict[str, tuple[str, str]] = {
     "'\\t' that cannot start any token": ("a tab where YAML wants spaces", "indent with spaces only"),
     "expected <block end>": ("the indentation does not fit what is above",
                              "indent the keys of one section alike"),
@@ -108,7 +108,7 @@ PLAINLY: Dict[str, Tuple[str, str]] = {
 }
 
 
-def explained(error: yaml.MarkedYAMLError) -> Tuple[str, str]:
+def explained(error: yaml.MarkedYAMLError) -> tuple[str, str]:
     """What is wrong, what to do, in words of this trade, as far as the parser's own are known."""
     said = error.problem or "unknown"
     if isinstance(error, Refusal):

@@ -2,12 +2,12 @@
 import posixpath
 import re
 import shlex
-from typing import Iterator, Mapping, NamedTuple, Tuple
+from typing import Iterator, Mapping, NamedTuple
 
 from sundog.config.fields import Command, Field, TablePath
 from sundog.config.zone_description import ZoneDescription
 
-Beneath = Tuple[Tuple[str, str], ...]
+Beneath = tuple[tuple[str, str], ...]
 
 
 class Use(NamedTuple):

@@ -7,7 +7,7 @@
 """
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Mapping, Optional, Tuple
+from typing import Mapping, Optional
 
 from sundog.config.fields import AbsPath, BadValue
 from sundog.config.load import text_of
@@ -36,7 +36,7 @@ class Settings:
     listen_at: Mark = field(default=Mark(1, 1), compare=False)                  # place of address and port in it
 
 
-def examine(text: str, name: str) -> Tuple[Optional[Settings], Tuple[Problem, ...]]:
+def examine(text: str, name: str) -> tuple[Optional[Settings], tuple[Problem, ...]]:
     """The settings, and everything that is wrong with `text`; None if something is. `name`: what messages call it."""
     report = Report(name, dict)
     try:

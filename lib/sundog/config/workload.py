@@ -1,6 +1,6 @@
 """Can the groups run where they are meant to? Checks over what the reader found; each says all it finds."""
 import ipaddress
-from typing import Callable, Dict, Iterator, List, NamedTuple, Sequence, Set, Tuple
+from typing import Callable, Iterator, NamedTuple, Sequence
 
 from sundog.config import shares
 from sundog.config.fields import BadValue, Cidr, Command, Field, FileName, Fmri, ZoneName, quoted
@@ -41,7 +41,7 @@ def words_of(group: str, resource: str, params: Record) -> Iterator[Place]:
                 yield Place(group, resource, item.value, item.mark)
 
 
-def check(top: Record, topology: Topology, fetch: Fetch, report: Report) -> Dict[str, str]:
+def check(top: Record, topology: Topology, fetch: Fetch, report: Report) -> dict[str, str]:
     """All checks of the groups. The texts of the files that they name, by name."""
     texts = read_files(top, fetch, report)
     for group, spec in top.record("groups").records():
@@ -96,9 +96,9 @@ def check_oneshots(group: str, resources: Record, report: Report) -> None:
 
 def check_needs(group: str, resources: Record, report: Report) -> None:
     """Every need names another resource of the group, once, and no chain of needs comes back."""
-    needs: Dict[str, List[Found]] = {}
+    needs: dict[str, list[Found]] = {}
     for resource, params in resources.records():
-        known: List[Found] = []
+        known: list[Found] = []
         for found in params.value("needs", ()):
             name = found.value
             if name == resource:
@@ -115,12 +115,12 @@ def check_needs(group: str, resources: Record, report: Report) -> None:
     check_cycles(group, needs, report)
 
 
-def check_cycles(group: str, needs: Dict[str, List[Found]], report: Report) -> None:
+def check_cycles(group: str, needs: dict[str, list[Found]], report: Report) -> None:
     """Say every cycle once, at the need that closes it. Depth first, without recursion: chains may be long."""
-    done: Dict[str, bool] = {}
+    done: dict[str, bool] = {}
     for start in needs:
-        path: List[str] = []
-        stack: List[Tuple[str, Iterator[Found]]] = [("", iter((Found(start, Mark(1, 1), Mark(1, 1)),)))]
+        path: list[str] = []
+        stack: list[tuple[str, Iterator[Found]]] = [("", iter((Found(start, Mark(1, 1), Mark(1, 1)),)))]
         while stack:
             found = next(stack[-1][1], None)
             if found is None:
@@ -145,7 +145,7 @@ def check_refusals(top: Record, report: Report) -> None:
 
 def check_exclusive(top: Record, report: Report) -> None:
     """A pool, a zone or an address belongs to one resource of one group, and an address to no node besides."""
-    owners: Dict[Tuple[str, str], Tuple[str, Mark]] = {}
+    owners: dict[tuple[str, str], tuple[str, Mark]] = {}
     for node, spec in top.record("nodes").records():
         for address, mark, _ in spec.value("addresses", ()):
             owners.setdefault(("address", address.identity), (f"node {node}", mark))
@@ -175,7 +175,7 @@ def check_partitions(top: Record, report: Report) -> None:
                            "give each a partition of its own")
 
 
-def check_beneath(top: Record, texts: Dict[str, str], report: Report) -> None:
+def check_beneath(top: Record, texts: dict[str, str], report: Report) -> None:
     """Resources start at once unless one needs the other: a mount may hide another, and a stop find its pool busy."""
     held = {(one.word.exclusive, one.word.identity): one for one in words(top) if one.word.exclusive}
     said = set()
@@ -197,7 +197,7 @@ def check_beneath(top: Record, texts: Dict[str, str], report: Report) -> None:
                        f"add {base.resource} to its needs", WARNING)
 
 
-def mount_points(top: Record) -> Set[str]:
+def mount_points(top: Record) -> set[str]:
     """Where the resources mount file systems, as far as the configuration shows: ZFS does that under their names."""
     held = list(words(top))
     placed = {one[:2] for one in held if one.word.exclusive == "mountpoint"}
@@ -205,7 +205,7 @@ def mount_points(top: Record) -> Set[str]:
             *(f"/{one.word}" for one in held if one.word.exclusive in ("pool", "dataset") and one[:2] not in placed)}
 
 
-def check_floating(top: Record, topology: Topology, texts: Dict[str, str], report: Report) -> None:
+def check_floating(top: Record, topology: Topology, texts: dict[str, str], report: Report) -> None:
     """Every node of a group needs an address in the network of each floating address that it may carry."""
     alone = {zone for zone, (file, text) in zone_files(list(words(top)), texts).items() if file.own_network(text)}
     uncarried = {one[:2] for one in words(top) if isinstance(one.word, ZoneName) and one.word in alone}
@@ -231,13 +231,13 @@ def check_floating(top: Record, topology: Topology, texts: Dict[str, str], repor
                            f"give {node} an address in {net.net}, or take it out of groups.{place.group}.nodes")
 
 
-def zone_files(places: List[Place], texts: Dict[str, str]) -> Dict[str, Tuple[ZoneDescription, str]]:
+def zone_files(places: list[Place], texts: dict[str, str]) -> dict[str, tuple[ZoneDescription, str]]:
     """Zone -> the file that it is made from, and its text."""
     files = {one[:2]: (one.word, texts.get(one.word, "")) for one in places if isinstance(one.word, ZoneDescription)}
     return {str(one.word): files[one[:2]] for one in places if one.word.exclusive == "zone" and one[:2] in files}
 
 
-def check_zone_addresses(group: str, resources: Record, texts: Dict[str, str], report: Report) -> None:
+def check_zone_addresses(group: str, resources: Record, texts: dict[str, str], report: Report) -> None:
     """An address for a zone needs it up; through any other address the zone is not reached."""
     held = {name: list(words_of(group, name, params)) for name, params in resources.records()}
     zones = {str(one.word): name for name, places in held.items() for one in places if one.word.exclusive == "zone"}
@@ -269,7 +269,7 @@ def check_zone_addresses(group: str, resources: Record, texts: Dict[str, str], r
                        "by it", instead if against.get(one) else f"write zone: {one}, needs: [{zones[one]}]", WARNING)
 
 
-def check_allowed(places: List[Place], file: ZoneDescription, text: str, report: Report) -> None:
+def check_allowed(places: list[Place], file: ZoneDescription, text: str, report: Report) -> None:
     """The address of a zone with a stack of its own is only waited for: its file must let the zone have it."""
     only = file.only_addresses(text)
     for one in places:
@@ -299,9 +299,9 @@ def check_order(group: str, resources: Record, report: Report) -> None:
                        "clients would be told that there is nothing", f"write needs: [{', '.join(late)}]", WARNING)
 
 
-def below(name: str, resources: Record) -> Set[str]:
+def below(name: str, resources: Record) -> set[str]:
     """All that a resource needs, and what that needs."""
-    found: Set[str] = set()
+    found: set[str] = set()
     left = [name]
     while left:
         needs = {str(one.value) for one in resources.record(left.pop()).value("needs", ())} - found
@@ -328,8 +328,8 @@ def check_pools(top: Record, report: Report) -> None:
                    "do not suspend or pause these hosts while they are in the cluster", RISK)
 
 
-def read_files(top: Record, fetch: Fetch, report: Report) -> Dict[str, str]:
-    texts: Dict[str, str] = {}
+def read_files(top: Record, fetch: Fetch, report: Report) -> dict[str, str]:
+    texts: dict[str, str] = {}
     for place in words(top):
         if isinstance(place.word, FileName) and str(place.word) not in texts:
             try:

@@ -3,7 +3,7 @@
 A type is written as an example of its shape: `str`, `int`, `float`, `bool`, `[ITEM]`, `{"field": TYPE}`, or one of the
 three classes below. No field is required and further ones are allowed, as the coordinator may be of another version.
 """
-from typing import Any, Dict, NamedTuple
+from typing import Any, NamedTuple
 
 
 class MapOf(NamedTuple):
@@ -23,7 +23,7 @@ class Shared(NamedTuple):
 _SCALARS = {str: "string", int: "integer", float: "number", bool: "boolean"}
 
 
-def to_schema(shape: Any) -> Dict[str, Any]:
+def to_schema(shape: Any) -> dict[str, Any]:
     """Return the JSON Schema of a type."""
     if isinstance(shape, Shared):
         return {"$ref": f"#/components/schemas/{shape.name}"}
@@ -41,7 +41,7 @@ def to_schema(shape: Any) -> Dict[str, Any]:
 _TEXTS = MapOf(str)
 _TEXT_OR_NULL = OrNull(str)
 _SECONDS_OR_NULL = OrNull(float)
-_ANY_OBJECT: Dict[str, Any] = {}
+_ANY_OBJECT: dict[str, Any] = {}
 _CHECK_RESULT = {"state": str, "said": str, "warning": str, "for_s": float, "age_s": _SECONDS_OR_NULL}
 _GROUP_STATE = {
     "state": str, "owner": _TEXT_OR_NULL, "why": str, "cause": Shared("Cause"), "since": _TEXT_OR_NULL,
@@ -54,7 +54,7 @@ _PREVIEW = {
     "obstacles": [str]}
 _LOAD = {"groups": [str], "used": MapOf(float), "capacity": MapOf(float)}
 
-SHARED_TYPES: Dict[str, Any] = {
+SHARED_TYPES: dict[str, Any] = {
     "Rights": {"read": bool, "manage": bool, "configure": bool, "groups": [str]},
     "Problem": {
         "code": str, "severity": str, "subject": {"kind": str, "name": str}, "node": _TEXT_OR_NULL,
@@ -109,7 +109,7 @@ _APPLIED = {
     "rolled_back": OrNull({"version": int, "restored": int, "failed": _TEXTS})}
 
 #: Operation -> the fields of its answer, beside `ok`.
-ANSWER_TYPES: Dict[str, Dict[str, Any]] = {
+ANSWER_TYPES: dict[str, dict[str, Any]] = {
     "rights": {"user": str, "rights": Shared("Rights")},
     "allow": {"user": str, "hosts": MapOf({"rights": OrNull(Shared("Rights")), "error": str}), "changed": bool},
     "secrets": {

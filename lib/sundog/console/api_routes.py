@@ -2,7 +2,7 @@
 import asyncio
 import time
 from contextlib import AsyncExitStack, suppress
-from typing import Any, AsyncIterator, Dict, List, Mapping, Tuple
+from typing import Any, AsyncIterator, Mapping
 
 from starlette.background import BackgroundTask
 from starlette.concurrency import run_in_threadpool
@@ -30,7 +30,7 @@ _KEEP_ALIVE_S = 5.0
 _JOURNALLED = ("request", "group", "groups", "node", "name", "monitor", "user", "rights", "remove", "reason")
 
 
-def routes() -> List[Route]:
+def routes() -> list[Route]:
     return [Route("/api/v1/openapi.json", openapi), Route("/api/v1/clusters", clusters),
             Route("/api/v1/clusters/{cluster}/{op}", operate, methods=["POST"]), Route("/api/v1/events", events),
             Route("/api/v1/relay/{cluster}", relay, methods=["POST"])]
@@ -122,7 +122,7 @@ async def events(request: Request) -> Response:
 async def _events(console: Console, session: Session) -> AsyncIterator[bytes]:
     """Nothing is queued: a slow reader gets the newest state when it reads again."""
     news = asyncio.Event()
-    sent: Dict[str, Tuple[int, Any]] = {}
+    sent: dict[str, tuple[int, Any]] = {}
     console.streams.setdefault(session.user, set()).add(news)
     try:
         yield b"retry: 1000\n\n"

@@ -2,7 +2,7 @@
 import asyncio
 import socket
 import ssl
-from typing import Any, List, Optional
+from typing import Any, Optional
 
 import uvicorn
 from starlette.applications import Starlette
@@ -89,7 +89,7 @@ class Server(uvicorn.Server):
             for task in tasks:
                 task.cancel()
 
-    async def shutdown(self, sockets: Optional[List[socket.socket]] = None) -> None:
+    async def shutdown(self, sockets: Optional[list[socket.socket]] = None) -> None:
         # Streams never end by themselves.
         for connection in list(self.server_state.connections):
             connection.transport.abort()

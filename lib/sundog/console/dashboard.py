@@ -1,7 +1,7 @@
 """The dashboard for Grafana, as `sundog-console --dashboard` prints it. Pure."""
-from typing import Any, Dict, List
+from typing import Any
 
-Panel = Dict[str, Any]
+Panel = dict[str, Any]
 
 _SOURCE = {"type": "prometheus", "uid": "${source}"}
 _GRID_WIDTH = 24
@@ -53,7 +53,7 @@ _PLOTS = {
 }
 
 
-def dashboard() -> Dict[str, Any]:
+def dashboard() -> dict[str, Any]:
     counts_height = _COUNT_HEIGHT * len(_COUNTS) // _COUNTS_IN_A_ROW
     panels = [*_count_panels(), _problem_table(counts_height), *_plot_panels(counts_height + _PLOT_HEIGHT)]
     return {
@@ -67,7 +67,7 @@ def dashboard() -> Dict[str, Any]:
         "panels": [{"id": number, "datasource": _SOURCE, **panel} for number, panel in enumerate(panels, 1)]}
 
 
-def _count_panels() -> List[Panel]:
+def _count_panels() -> list[Panel]:
     alarming = {"mode": "absolute", "steps": [{"color": "green", "value": None}, {"color": "red", "value": 1}]}
     # Grafana gives "No data" the colour of the first step: all would be green while the console is down.
     unknown = {"type": "special", "options": {"match": "null+nan", "result": {"text": "No data", "color": "#808080"}}}
@@ -94,7 +94,7 @@ def _problem_table(top: int) -> Panel:
             {"matcher": {"id": "byName", "options": "age"}, "properties": [{"id": "unit", "value": "s"}]}]}}
 
 
-def _plot_panels(top: int) -> List[Panel]:
+def _plot_panels(top: int) -> list[Panel]:
     width = _GRID_WIDTH // 2
     panels = []
     for index, (title, (query, legend, unit)) in enumerate(_PLOTS.items()):

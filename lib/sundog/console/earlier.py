@@ -2,11 +2,11 @@
 
 The texts of released versions never change. No health is derived here: such a cluster's health is unknown.
 """
-from typing import Any, Dict
+from typing import Any
 
 from sundog.core.cause.legacy import causes_of
 
-Answer = Dict[str, Any]
+Answer = dict[str, Any]
 
 
 def complete(answer: Answer) -> Answer:
@@ -25,7 +25,7 @@ def complete(answer: Answer) -> Answer:
     return answer
 
 
-def _scope(row: Answer) -> Dict[str, str]:
+def _scope(row: Answer) -> dict[str, str]:
     kind, _, name = row["what"].partition(" ")
     scope = {"node": "", "group": "", "name": ""}
     if "factor" in row:

@@ -5,7 +5,7 @@ import os
 import socket
 import ssl
 from contextlib import asynccontextmanager
-from typing import Any, AsyncIterator, Awaitable, Dict, Iterable, Mapping, Tuple, TypeVar
+from typing import Any, AsyncIterator, Awaitable, Iterable, Mapping, TypeVar
 from urllib.parse import urlsplit
 
 from sundog.config.limits import MAX_MESSAGE_BYTES
@@ -16,8 +16,8 @@ LONGEST_LINE = MAX_MESSAGE_BYTES
 CONNECT_S = 3.0
 
 T = TypeVar("T")
-Answer = Dict[str, Any]
-Streams = Tuple[asyncio.StreamReader, asyncio.StreamWriter]
+Answer = dict[str, Any]
+Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
 class Unreachable(SundogError):

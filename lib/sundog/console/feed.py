@@ -2,7 +2,7 @@
 import asyncio
 import json
 import time
-from typing import Any, Callable, Dict, List, Mapping, Optional, Tuple
+from typing import Any, Callable, Mapping, Optional
 
 from sundog.console.earlier import complete
 from sundog.console.endpoints import Answer, Endpoint, NotSent, Unreachable, drop
@@ -25,7 +25,7 @@ UNKNOWN = "unknown"
 class Feed:
     """`changed` is called when `told` may give something else."""
 
-    def __init__(self, name: str, endpoints: List[Endpoint], changed: Callable[[], None]) -> None:
+    def __init__(self, name: str, endpoints: list[Endpoint], changed: Callable[[], None]) -> None:
         self.name = name
         self.endpoints = endpoints
         self._changed = changed
@@ -34,8 +34,8 @@ class Feed:
         self.serial = 0                                 # grows with each change
         self._current = endpoints[0]
         self._whole: Optional[bytes] = None
-        self._rights: Dict[str, Rights] = {}
-        self._asked: Dict[str, Tuple[float, "asyncio.Future[None]"]] = {}
+        self._rights: dict[str, Rights] = {}
+        self._asked: dict[str, tuple[float, "asyncio.Future[None]"]] = {}
         self._room = asyncio.Semaphore(MOST_REQUESTS)
 
     def told(self, rights: Optional[Rights]) -> bytes:
@@ -135,9 +135,9 @@ class Feed:
         finally:
             drop(tasks)
 
-    async def _best(self) -> Tuple[Endpoint, bool]:
+    async def _best(self) -> tuple[Endpoint, bool]:
         """The first host that answers and has a leader (True), else any that answers. Raises Unreachable."""
-        async def probe(endpoint: Endpoint, after_s: float) -> Tuple[Endpoint, bool]:
+        async def probe(endpoint: Endpoint, after_s: float) -> tuple[Endpoint, bool]:
             await asyncio.sleep(after_s)
             return endpoint, bool(status_of(await endpoint.ask({"op": "status"}, PROBE_WITHIN_S))["leader"])
 

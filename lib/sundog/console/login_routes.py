@@ -2,7 +2,6 @@
 import asyncio
 import math
 import secrets
-from typing import List
 from urllib.parse import urlsplit
 
 from starlette.requests import Request
@@ -21,7 +20,7 @@ _SEED = "__Host-sundog-login"
 _SEED_S = 600
 
 
-def routes() -> List[Route]:
+def routes() -> list[Route]:
     return [Route("/api/v1/session", show), Route("/api/v1/session", log_in, methods=["POST"]),
             Route("/api/v1/session", log_out, methods=["DELETE"]),
             Route("/login/oidc", to_provider), Route(oidc.CALLBACK, from_provider)]

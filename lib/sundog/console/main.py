@@ -10,7 +10,7 @@ import socket
 import sys
 import time
 from pathlib import Path
-from typing import List, Optional
+from typing import Optional
 
 from sundog.config.problems import ERROR, ConfigError, Mark, Problem
 from sundog.console import settings, tls, validity
@@ -67,12 +67,12 @@ def check(path: str, as_json: bool) -> int:
     return OK if is_good else MISCONFIGURED
 
 
-def certificate_problems(given: settings.Settings) -> List[Problem]:
+def certificate_problems(given: settings.Settings) -> list[Problem]:
     own = check_self_signed() if given.certificate is None else []
     return [*own, *given.certificate_problems]
 
 
-def check_self_signed() -> List[Problem]:
+def check_self_signed() -> list[Problem]:
     """Check the dates of the certificate that an earlier start has made, if there is one."""
     path = os.path.join(tls.FOLDER, tls.CERTIFICATE)
     if not os.path.exists(path):
@@ -165,7 +165,7 @@ def serve(path: str, background: bool) -> int:
     return OK
 
 
-def main(arguments: Optional[List[str]] = None) -> int:
+def main(arguments: Optional[list[str]] = None) -> int:
     given = parser().parse_args(arguments)
     if given.check:
         return printing("sundog-console", lambda: check(given.config, given.json))

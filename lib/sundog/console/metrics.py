@@ -2,7 +2,7 @@
 import asyncio
 import math
 from collections import Counter
-from typing import Any, Callable, Dict, Iterator, List, Mapping, Optional, Set, Tuple
+from typing import Any, Callable, Iterator, Mapping, Optional
 
 from prometheus_client.exposition import generate_latest
 from prometheus_client.metrics_core import GaugeMetricFamily
@@ -61,10 +61,10 @@ HEALTH_STATES = ("ok", "degraded", "critical", "stopped", UNKNOWN)
 SEVERITIES = ("critical", "warning", UNKNOWN)
 MONITOR_STATES = ("good", "bad", UNKNOWN, "waiting", "off")
 
-Samples = Iterator[Tuple[Any, ...]]     # name, value, labels
+Samples = Iterator[tuple[Any, ...]]     # name, value, labels
 
 
-def routes() -> List[Route]:
+def routes() -> list[Route]:
     return [Route("/metrics", metrics)]
 
 
@@ -102,7 +102,7 @@ class Scrape:
     def __init__(self, clusters: Mapping[str, Optional[Answer]]) -> None:
         self._clusters = clusters
 
-    def collect(self) -> List[GaugeMetricFamily]:
+    def collect(self) -> list[GaugeMetricFamily]:
         families = {name: GaugeMetricFamily(f"sundog_{name}", text, labels=["cluster", *labels.split()])
                     for name, (labels, text) in METRICS.items()}
         for cluster, parts in self._clusters.items():
@@ -169,11 +169,11 @@ def _status(status: Answer) -> Samples:
         yield "group_failures", sum(one["count"] for one in group["failures"]), name
 
 
-def _subjects(status: Answer, code: str) -> Set[str]:
+def _subjects(status: Answer, code: str) -> set[str]:
     return {one["subject"]["name"] for one in status.get("problems", ()) if one["code"] == code}
 
 
-def _online_groups(status: Answer) -> Set[str]:
+def _online_groups(status: Answer) -> set[str]:
     """The ledger keeps a group online with a dead owner, and without quorum the ledger may be out of date."""
     if _subjects(status, "no-quorum"):
         return set()
@@ -181,7 +181,7 @@ def _online_groups(status: Answer) -> Set[str]:
     return recorded - _subjects(status, "group-owner-down")
 
 
-def _unhealthy_groups(status: Answer) -> Set[str]:
+def _unhealthy_groups(status: Answer) -> set[str]:
     if "problems" in status:
         return _subjects(status, "group-unhealthy")
     return {name for name, group in status["groups"].items() if earlier.is_unhealthy(group)}
@@ -197,7 +197,7 @@ def _ages(status: Answer) -> Samples:
             yield "daemon_age_seconds", age_s(heard), node, daemon
 
 
-def _monitor_states(status: Answer, rows: List[Answer]) -> Samples:
+def _monitor_states(status: Answer, rows: list[Answer]) -> Samples:
     """Every configured monitor has its series, also without a row. Those of a group have no node, to outlast moves."""
     states = {("", monitor, node): UNKNOWN for monitor in status.get("monitors", ()) for node in status["nodes"]}
     for name, group in status["groups"].items():
@@ -223,7 +223,7 @@ def _quorum(told: Answer, status: Answer) -> Samples:
         yield "vote_answering", one["answers"], name, one["kind"]
 
 
-def _monitors(rows: List[Answer], status: Answer) -> Samples:
+def _monitors(rows: list[Answer], status: Answer) -> Samples:
     for one in (row for row in rows if row["node"]):
         labels = one["group"], one["monitor"], one["node"]
         yield "monitor_good", {"good": 1, "bad": 0}.get(one["state"]), *labels
@@ -242,7 +242,7 @@ def _outages(windows: Answer, status: Answer) -> Samples:
                 yield "group_away_seconds", round(one[f"{cause}_s"], 1), name, window, cause
 
 
-def _alerts(rows: List[Answer], status: Answer) -> Samples:
+def _alerts(rows: list[Answer], status: Answer) -> Samples:
     for one in rows:
         yield "alert_waiting", one["waiting"], one["alert"]
         yield "alert_held", one.get("held", 0), one["alert"]
@@ -250,5 +250,5 @@ def _alerts(rows: List[Answer], status: Answer) -> Samples:
 
 
 #: Operation -> the samples of its answer.
-_PARTS: Dict[str, Callable[[Any, Answer], Samples]] = {
+_PARTS: dict[str, Callable[[Any, Answer], Samples]] = {
     "links": _links, "quorum": _quorum, "monitors": _monitors, "outages": _outages, "alerts": _alerts}

@@ -1,5 +1,5 @@
 """The OpenAPI description of the web API, written from the table of operations. Pure."""
-from typing import Any, Dict, Mapping
+from typing import Any, Mapping
 
 from sundog.console.answer_types import ANSWER_TYPES, SHARED_TYPES, OrNull, Shared, to_schema
 from sundog.console.endpoints import PORT
@@ -9,10 +9,10 @@ from sundog.control.operations import COMMAND, NEEDED, OPERATIONS, ROOT, Operati
 from sundog.control.rights import AUTHORISATIONS
 from sundog.version import VERSION
 
-Plain = Dict[str, Any]
+Plain = dict[str, Any]
 _TEXT = {"type": "string"}
 _FLAG = {"type": "boolean"}
-_KINDS: Dict[str, Plain] = {
+_KINDS: dict[str, Plain] = {
     "text": _TEXT, "number": {"type": "integer"}, "real": {"type": "number"}, "flag": _FLAG,
     "list": {"type": "array", "items": _TEXT}, "texts": {"type": "object", "additionalProperties": _TEXT}}
 _REFUSALS = {400: "A word is missing, unknown or of the wrong type", 401: "No session, or wrong credentials",
@@ -23,7 +23,7 @@ _CLUSTER = [{"name": "cluster", "in": "path", "required": True, "schema": _TEXT}
 _WRITES: Any = [{"session": [], "csrf": []}, {"token": []}]
 
 
-def offered() -> Dict[str, Operation]:
+def offered() -> dict[str, Operation]:
     """The operations of the API. The session says who asks, and /events is what follows."""
     return {name: one._replace(words={key: word for key, word in one.words.items() if key not in ("by", "follow")})
             for name, one in OPERATIONS.items() if one.who == COMMAND and one.right != ROOT and not one.follows}

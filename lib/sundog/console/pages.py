@@ -5,7 +5,6 @@ All is read at the start, so the page fits the running server also after the pac
 import hashlib
 import json
 from pathlib import Path
-from typing import List
 
 from jinja2 import Environment, FileSystemLoader
 from starlette.requests import Request
@@ -19,7 +18,7 @@ HERE = Path(__file__).parent
 _TYPES = {".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 
 
-def routes() -> List[Route]:
+def routes() -> list[Route]:
     files = {f"/{path.relative_to(HERE)}": path for path in sorted(HERE.glob("static/**/*")) if path.suffix in _TYPES}
     template = Environment(loader=FileSystemLoader(HERE / "templates"), autoescape=True).get_template("console.html")
     return [_fixed("/", template.render(version=VERSION, languages=LANGUAGES, files=files).encode(), "text/html"),

@@ -5,7 +5,7 @@ import ssl
 import time
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Tuple
+from typing import Any, Callable, Mapping, NamedTuple, Optional
 from urllib.parse import urlsplit
 
 from sundog.config.fields import AbsPath, Address, BadValue, Duration, Field, Word
@@ -117,23 +117,23 @@ class Provider(NamedTuple):
     users: Mapping[str, str]
     groups_claim: str = "groups"
     groups: Mapping[str, str] = {}
-    scopes: Tuple[str, ...] = ()
+    scopes: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)
 class Settings:
-    clusters: Mapping[str, List[Endpoint]] = field(default_factory=dict)
+    clusters: Mapping[str, list[Endpoint]] = field(default_factory=dict)
     address: str = "127.0.0.1"
     port: int = PORT
     certificate: Optional[ssl.SSLContext] = None        # None: the one made at the first start
-    logins: Tuple[str, ...] = (PASSWORD,)
+    logins: tuple[str, ...] = (PASSWORD,)
     idle_s: float = 1800.0
     longest_s: float = 12 * 3600.0
     provider: Optional[Provider] = None
-    tokens: Tuple[Token, ...] = ()
-    proxies: Tuple[str, ...] = ()
+    tokens: tuple[Token, ...] = ()
+    proxies: tuple[str, ...] = ()
     #: Certificates that are invalid or expire soon. They fail `--check`, but do not keep the console from starting.
-    certificate_problems: Tuple[Problem, ...] = ()
+    certificate_problems: tuple[Problem, ...] = ()
 
 
 def load(path: str = FILE, cluster_file: str = CLUSTER, control: str = CONTROL) -> Settings:
@@ -148,12 +148,12 @@ def load(path: str = FILE, cluster_file: str = CLUSTER, control: str = CONTROL) 
     raise ConfigError(tuple(sorted(report.problems, key=lambda problem: problem.mark)))
 
 
-def _check_certificates(top: Record, path: str) -> Tuple[Problem, ...]:
+def _check_certificates(top: Record, path: str) -> tuple[Problem, ...]:
     """Check the dates of every certificate that the settings name."""
     report = Report(path, dict)
     now = time.time()
 
-    def check(section: Record, key: str, checker: Callable[[str], List[validity.Finding]]) -> None:
+    def check(section: Record, key: str, checker: Callable[[str], list[validity.Finding]]) -> None:
         try:
             for finding in checker(section.value(key)) if key in section else ():
                 report.say(section.names[key], *finding)
@@ -174,7 +174,7 @@ def _text(path: str) -> str:
         raise ConfigError((Problem(ERROR, path, Mark(1, 1), error.what, error.remedy),)) from None
 
 
-def _own_cluster(path: str) -> List[str]:
+def _own_cluster(path: str) -> list[str]:
     """Its name, if this host is in one."""
     pairs = mapping(compose(_text(path), path), Report(path, dict), TOP, "") if os.path.exists(path) else None
     return [str(node.value) for key, _, node in pairs or () if key == "cluster"]
@@ -188,11 +188,11 @@ def _token(path: str) -> str:
     return secret
 
 
-def _accounts(mapped: Record) -> Dict[str, str]:
+def _accounts(mapped: Record) -> dict[str, str]:
     return {name: str(found.value) for name, found in mapped.items()}
 
 
-def _settings(top: Record, report: Report, clusters: Dict[str, List[Endpoint]]) -> Settings:
+def _settings(top: Record, report: Report, clusters: dict[str, list[Endpoint]]) -> Settings:
     def read(section: Record, key: str, reader: Callable[[str], Any]) -> Any:
         try:
             return reader(section.value(key, ""))
@@ -206,7 +206,7 @@ def _settings(top: Record, report: Report, clusters: Dict[str, List[Endpoint]]) 
     if not clusters:
         report.say(top.mark, "this host is in no cluster, and the file names none",
                    "add 'clusters:' (docs/reference/console.md), or run 'sundog init' first")
-    tokens: List[Token] = []
+    tokens: list[Token] = []
     for name, one in top.record("tokens").records():
         if ("user" in one) != (one.value("access") == USER):
             report.say(one.mark, f"tokens.{name}: 'user' and 'access: user' go together", "write both or neither")

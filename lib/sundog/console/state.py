@@ -4,7 +4,7 @@ import hmac
 import json
 from contextlib import suppress
 from ipaddress import ip_address
-from typing import Any, Awaitable, Callable, Dict, Mapping, Optional, Set
+from typing import Any, Awaitable, Callable, Mapping, Optional
 
 from starlette.requests import Request
 from starlette.responses import Response
@@ -55,7 +55,7 @@ class Console:
         self.sessions = Sessions(settings.idle_s, settings.longest_s)
         self.attempts = Attempts()
         self.oidc = Client(settings.provider) if settings.provider else None
-        self.streams: Dict[str, Set[asyncio.Event]] = {}        # by user
+        self.streams: dict[str, set[asyncio.Event]] = {}        # by user
 
     def wake(self) -> None:
         """Have every stream of events look for news."""
@@ -68,7 +68,7 @@ class Console:
             raise Refusal(404, f"there is no cluster {name[:80]}", "GET /api/v1/clusters lists them")
         return self.feeds[name]
 
-    async def rights(self, user: str) -> Dict[str, Optional[Rights]]:
+    async def rights(self, user: str) -> dict[str, Optional[Rights]]:
         """By cluster, without those where the user has none; None: the cluster has not told."""
         found = await asyncio.gather(*(feed.rights(user) for feed in self.feeds.values()))
         return {name: rights for name, rights in zip(self.feeds, found) if rights is None or rights.some}
@@ -109,7 +109,7 @@ def answered(answer: Any, status: int = 200) -> Response:
     return Response(json.dumps(answer, separators=(",", ":")), status, media_type="application/json")
 
 
-async def body(request: Request) -> Dict[str, Any]:
+async def body(request: Request) -> dict[str, Any]:
     """The request's JSON object; an empty one if it has no body. Raises Refusal."""
     try:
         words = json.loads(await request.body() or b"{}")

@@ -7,7 +7,7 @@ import socket
 import ssl
 import time
 from ipaddress import ip_address
-from typing import List, Sequence
+from typing import Sequence
 
 from sundog.console.validity import read_validities
 from sundog.errors import ConfigProblem, SundogError
@@ -65,7 +65,7 @@ def trusting(ca_file: str, by_name: bool = False) -> ssl.SSLContext:
     return context
 
 
-def listening_addresses(listen: str, run: Run = run) -> List[str]:
+def listening_addresses(listen: str, run: Run = run) -> list[str]:
     """The addresses by which clients reach a console that listens on `listen`, which may stand for all."""
     if not ip_address(listen).is_unspecified:
         return [listen]

@@ -1,6 +1,6 @@
 """Finds certificates that have expired, expire soon or are not valid yet."""
 import time
-from typing import List, NamedTuple, Optional
+from typing import NamedTuple, Optional
 
 from asn1crypto import pem, x509
 
@@ -31,7 +31,7 @@ class Finding(NamedTuple):
     severity: str
 
 
-def read_validities(path: str) -> List[Validity]:
+def read_validities(path: str) -> list[Validity]:
     """The validity of each certificate in a PEM file, in order; at least one. Raises ConfigProblem."""
     try:
         with open(path, "rb") as file:
@@ -49,7 +49,7 @@ def read_validities(path: str) -> List[Validity]:
     return found
 
 
-def check_own(path: str, now: float, renewal: str) -> List[Finding]:
+def check_own(path: str, now: float, renewal: str) -> list[Finding]:
     """Check the chain that the console presents. `renewal` tells the operator how to get a new certificate.
 
     Only the first certificate can be an error: a client may find a valid path around another one.
@@ -61,7 +61,7 @@ def check_own(path: str, now: float, renewal: str) -> List[Finding]:
     return [one for one in findings if one is not None]
 
 
-def check_trusted(path: str, now: float) -> List[Finding]:
+def check_trusted(path: str, now: float) -> list[Finding]:
     """Check a file of trusted certificates. An old authority beside a valid one is usual in a bundle."""
     validities = read_validities(path)
     has_valid = any(one.is_valid(now) for one in validities)

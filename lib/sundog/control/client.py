@@ -5,7 +5,7 @@ Blocking; a Control is a place, not a connection: every question opens its own.
 import os
 import time
 from _socket import timeout
-from typing import Any, Callable, Dict, Iterator, Mapping, Optional, Tuple
+from typing import Any, Callable, Iterator, Mapping, Optional
 
 from sundog.control.asker import asker
 from sundog.control.connection import CONTROL as CONTROL
@@ -49,7 +49,7 @@ class Refused(SundogError):
 class Lines:
     """One open question: JSON objects as they come. Closing it ends the question."""
 
-    def __init__(self, path: str, request: Dict[str, Any], answer_s: float = ANSWER_S) -> None:
+    def __init__(self, path: str, request: dict[str, Any], answer_s: float = ANSWER_S) -> None:
         self.path = path
         self._connection: Optional[Connection] = None
         try:
@@ -66,7 +66,7 @@ class Lines:
             self.close()
             raise NoDaemon(f"{path}: {error.strerror or 'no answer'}") from error
 
-    def next(self, within_s: Optional[float]) -> Optional[Dict[str, Any]]:
+    def next(self, within_s: Optional[float]) -> Optional[dict[str, Any]]:
         """The next object, or None if none came `within_s` (None: wait for ever). Raises NoDaemon when it is gone."""
         assert self._connection is not None
         try:
@@ -106,7 +106,7 @@ class Control:
     def open(self, **request: Any) -> Lines:
         return Lines(self.path, request, self.answer_s)
 
-    def ask(self, **request: Any) -> Dict[str, Any]:
+    def ask(self, **request: Any) -> dict[str, Any]:
         """One question, one answer."""
         until = time.monotonic() + self.answer_s
         with self.open(**request) as lines:
@@ -118,10 +118,10 @@ class Control:
             raise NoDaemon(f"the coordinator on this host did not answer within {self.answer_s:g} s")
         return answer
 
-    def status(self) -> Dict[str, Any]:
+    def status(self) -> dict[str, Any]:
         return dict(self.ask(op="status")["status"])
 
-    def running(self) -> Optional[Dict[str, Any]]:
+    def running(self) -> Optional[dict[str, Any]]:
         """The status, or None where no coordinator runs on this host."""
         try:
             return self.status()
@@ -130,16 +130,16 @@ class Control:
                 raise
             return None
 
-    def explain(self, group: str) -> Dict[str, Any]:
+    def explain(self, group: str) -> dict[str, Any]:
         return dict(self.ask(op="explain", group=group)["explain"])
 
-    def quorum(self) -> Dict[str, Any]:
+    def quorum(self) -> dict[str, Any]:
         return dict(self.ask(op="quorum")["quorum"])
 
-    def links(self) -> Dict[str, Any]:
+    def links(self) -> dict[str, Any]:
         return dict(self.ask(op="links")["links"])
 
-    def standbys(self) -> Dict[str, str]:
+    def standbys(self) -> dict[str, str]:
         """Groups that run and that no other host could take -> why."""
         return dict(self.ask(op="standbys")["alone"])
 
@@ -159,18 +159,18 @@ class Control:
         """A line for the journal of this host."""
         return str(self.ask(op="note", text=text, severity=severity, group=group, by=asker())["text"])
 
-    def fence_test(self, node: str) -> Dict[str, Any]:
+    def fence_test(self, node: str) -> dict[str, Any]:
         """Node -> its levels, as in the status. Takes as long as the slowest device."""
         return dict(Control(self.path, TEST_S, self.waits).ask(op="fence-test", node=node, by=asker())["fence"])
 
-    def apply(self, source: str, files: Dict[str, str], comment: str = "") -> Tuple[str, int]:
+    def apply(self, source: str, files: dict[str, str], comment: str = "") -> tuple[str, int]:
         """What the daemon says, and the version that the configuration now has."""
         optional = {"comment": comment} if comment else {}
         patient = Control(self.path, max(self.answer_s, APPLY_S), self.waits)
         answer = patient.ask(op="apply", source=source, files=files, by=asker(), **optional)
         return str(answer.get("text", "")), int(answer.get("version", 0))
 
-    def changes(self) -> Iterator[Dict[str, Any]]:
+    def changes(self) -> Iterator[dict[str, Any]]:
         """The status now, and at every change of it."""
         with self.open(op="watch") as lines:
             while True:
@@ -178,7 +178,7 @@ class Control:
                 if answer is not None and "status" in answer:
                     yield answer["status"]
 
-    def log(self, lines: int, follow: bool) -> Iterator[Dict[str, Any]]:
+    def log(self, lines: int, follow: bool) -> Iterator[dict[str, Any]]:
         """The journal's last `lines` entries, then, with `follow`, every new one."""
         with self.open(op="log", lines=lines, follow=follow) as open_lines:
             while True:

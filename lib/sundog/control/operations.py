@@ -3,7 +3,7 @@
 The coordinator's server checks requests by this table, and docs/reference/control.md is written from it.
 What a request has besides is ignored: it may come from a later version.
 """
-from typing import Any, Callable, Dict, Mapping, NamedTuple, Tuple
+from typing import Any, Callable, Mapping, NamedTuple
 
 from sundog.errors import SundogError
 from sundog.text import shorten
@@ -38,7 +38,7 @@ class Word(NamedTuple):
     """One word of a request. `kind`: text, number (whole), real, flag, list (of texts), texts (names to texts)."""
     kind: str = "text"
     default: Any = NEEDED
-    allowed: Tuple[str, ...] = ()
+    allowed: tuple[str, ...] = ()
 
 
 class Operation(NamedTuple):
@@ -60,7 +60,7 @@ ABSENT = Word(default="")
 TEXTS = Word("texts", {})
 _APPLYING = {"base_version": Word("number", None), "stop": Word("flag", False), "check": Word("flag", False),
              "by": ABSENT, "comment": ABSENT}
-OPERATIONS: Dict[str, Operation] = {
+OPERATIONS: dict[str, Operation] = {
     "permit": Operation(METHOD, ROOT, {"group": TEXT, "resource": ABSENT},
                         '`"epoch": N, "force": bool, "why": TEXT`, or a refusal. With `"withheld": true` the instance '
                         'is to stay disabled'),
@@ -304,7 +304,7 @@ OPERATIONS: Dict[str, Operation] = {
 }
 
 
-def understood(request: Any) -> Tuple[str, Dict[str, Any]]:
+def understood(request: Any) -> tuple[str, dict[str, Any]]:
     """The operation's name, and its words with their defaults. Raises BadRequest."""
     if not isinstance(request, dict):
         raise BadRequest("not a JSON object")
@@ -344,7 +344,7 @@ def _is_whole_text(value: Any) -> bool:
     return isinstance(value, str) and value.encode(errors="ignore").decode() == value
 
 
-_KINDS: Dict[str, Tuple[Callable[[Any], bool], str]] = {
+_KINDS: dict[str, tuple[Callable[[Any], bool], str]] = {
     "text": (lambda value: isinstance(value, str), "text"),
     "number": (lambda value: type(value) is int, "number"),
     "real": (lambda value: type(value) in (int, float) and abs(value) < 1e18, "number"),

@@ -3,7 +3,7 @@
 Rights come from RBAC authorisations. For the administrator of single groups everything is closed that is not
 opened here or by `by_group` in the table of operations.
 """
-from typing import Any, Callable, Dict, FrozenSet, Iterable, List, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, Callable, Iterable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.control.operations import (
     CLUSTER_REQUESTS,
@@ -18,7 +18,7 @@ from sundog.control.operations import (
 from sundog.errors import SundogError
 from sundog.text import clean
 
-Answer = Dict[str, Any]
+Answer = dict[str, Any]
 
 AUTHORISATIONS = {READ: "solaris.sundog.read", MANAGE: "solaris.smf.manage.sundog",
                   CONFIGURE: "solaris.sundog.configure"}
@@ -40,7 +40,7 @@ class Rights(NamedTuple):
     manage: bool = False
     configure: bool = False
     root: bool = False
-    groups: FrozenSet[str] = frozenset()
+    groups: frozenset[str] = frozenset()
 
     @property
     def some(self) -> bool:
@@ -57,7 +57,7 @@ class Rights(NamedTuple):
 EVERYTHING = Rights(True, True, True, True)
 
 
-def group_authorisations(group: str, zones: Sequence[str]) -> List[str]:
+def group_authorisations(group: str, zones: Sequence[str]) -> list[str]:
     """Any of these lets a user manage the group, by the command or by svcadm.
 
     A zone's administrator counts only where the group has no other zone, which a move would stop too.
@@ -150,7 +150,7 @@ def visible_status(rights: Rights, status: Answer) -> Answer:
     return status if rights.read else _status({"status": status}, rights.groups)["status"]
 
 
-def _status(answer: Answer, groups: FrozenSet[str]) -> Answer:
+def _status(answer: Answer, groups: frozenset[str]) -> Answer:
     status = answer["status"]
     return {"ok": True, "status": {
         **{key: status[key] for key in _STATUS_FOR_ALL if key in status},
@@ -164,7 +164,7 @@ def _status(answer: Answer, groups: FrozenSet[str]) -> Answer:
         "arbiter": {}, "host": {}, "fence": {}, "counters": {}}}
 
 
-def _health(status: Answer, groups: FrozenSet[str]) -> Answer:
+def _health(status: Answer, groups: frozenset[str]) -> Answer:
     """The verdict, with the problems of these groups and those that the rest of the status shows anyway."""
     if "health" not in status:
         return {}
@@ -173,27 +173,27 @@ def _health(status: Answer, groups: FrozenSet[str]) -> Answer:
         if one["group"] in groups or one["subject"]["kind"] == "cluster" or one["code"] == "node-down"]}
 
 
-def _concerns(subject: str, groups: FrozenSet[str]) -> bool:
+def _concerns(subject: str, groups: frozenset[str]) -> bool:
     """Maintenance of the cluster or of a node concerns every group."""
     kind, _, name = subject.rpartition(" ")
     return subject == "the cluster" or kind == "node" or kind in ("group", "") and name.partition(".")[0] in groups
 
 
-def _log(answer: Answer, groups: FrozenSet[str]) -> Optional[Answer]:
+def _log(answer: Answer, groups: frozenset[str]) -> Optional[Answer]:
     return answer if "entry" not in answer or answer["entry"].get("group") in groups else None
 
 
-def _standbys(answer: Answer, groups: FrozenSet[str]) -> Answer:
+def _standbys(answer: Answer, groups: frozenset[str]) -> Answer:
     return {"ok": True, "alone": {name: why for name, why in answer["alone"].items() if name in groups}}
 
 
-def _rows(key: str, *kept: str) -> Callable[[Answer, FrozenSet[str]], Answer]:
+def _rows(key: str, *kept: str) -> Callable[[Answer, frozenset[str]], Answer]:
     return lambda answer, groups: {"ok": True, key: [row for row in answer[key] if row.get("group") in groups],
                                    **{name: answer[name] for name in kept if name in answer}}
 
 
 #: Operations about all groups that a group's administrator may ask for, and what is left of their answers.
-_NARROWED: Dict[str, Callable[[Answer, FrozenSet[str]], Optional[Answer]]] = {
+_NARROWED: dict[str, Callable[[Answer, frozenset[str]], Optional[Answer]]] = {
     "status": _status, "watch": _status, "log": _log, "standbys": _standbys,
     "journal": _rows("entries", "missing", "hosts", "truncated", "cursors"),
     "monitors": _rows("monitors", "unreached"),

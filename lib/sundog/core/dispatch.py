@@ -1,12 +1,12 @@
 """One handler for each class of things that can happen, found by its name when the machine is made."""
 import re
 import typing
-from typing import Any, Callable, Dict
+from typing import Any, Callable
 
 _HUMPS = re.compile(r"(?<=[a-z])(?=[A-Z])")
 
 
-def handlers(kinds: Any, prefix: str, *parts: object) -> Dict[type, Callable[..., None]]:
+def handlers(kinds: Any, prefix: str, *parts: object) -> dict[type, Callable[..., None]]:
     """Class -> method of the part that has it: ClockJumped -> on_clock_jumped. `kinds`: a Union.
 
     Raises AttributeError.

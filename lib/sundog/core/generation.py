@@ -6,7 +6,7 @@ nor votes nor takes a lease until it has a chosen ledger of the later one. Then 
 any node does that was away. The survivors of a forced quorum enter the new generation the same way.
 """
 from dataclasses import replace
-from typing import Dict, Optional, Set, Tuple
+from typing import Optional
 
 from sundog.core.heartbeats import Heartbeats
 from sundog.core.lead.forcing import Survivor
@@ -24,8 +24,8 @@ class Generation:
         self._state = state
         self._heartbeats = heartbeats
         self._voting = state.voting
-        self._shown: Set[Tuple[str, str]] = set()       # nodes and boots that have shown our generation
-        self._answered_at: Dict[str, float] = {}        # node -> when it was last told that the generations differ
+        self._shown: set[tuple[str, str]] = set()       # nodes and boots that have shown our generation
+        self._answered_at: dict[str, float] = {}        # node -> when it was last told that the generations differ
         self._since: Optional[float] = None             # when this run of the daemon began in this generation
 
     def start(self, now: float) -> None:
@@ -138,7 +138,7 @@ class Generation:
             voting.generation, state.ledger, block, state.leader or "", max(0.0, now - led_at),
             max(0.0, (state.following.lease_until or now) - now), heard, self._answering(now))
 
-    def _answering(self, now: float) -> Dict[str, str]:
+    def _answering(self, now: float) -> dict[str, str]:
         state = self._state
         voting = self._voting
         lives = {name: disk.life for name, disk in voting.disks.by_name.items()

@@ -1,5 +1,4 @@
 """What a node does with what other nodes say: one short method for each kind of body (frames.py)."""
-from typing import Dict
 
 from sundog.core.dispatch import handlers
 from sundog.core.generation import Generation
@@ -41,7 +40,7 @@ class Hearing:
         self._heartbeats = heartbeats
         self._leading = leading
         self._generation = generation
-        self.counters: Dict[str, int] = {}              # what was dropped, by reason
+        self.counters: dict[str, int] = {}              # what was dropped, by reason
         self._bodies = handlers(Body, "_", self)
 
     def on_heard(self, now: float, event: events.Heard) -> None:

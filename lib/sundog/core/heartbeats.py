@@ -1,5 +1,5 @@
 """What a node does each beat, and what its heartbeats say."""
-from typing import Dict, Mapping, Optional, Tuple
+from typing import Mapping, Optional
 
 from sundog.core.group import rechecks
 from sundog.core.ledger import formats
@@ -26,7 +26,7 @@ class Heartbeats:
         self.next_at = float("-inf")
         self.unfit: Mapping[str, str] = formats.SHOWN
         self.rechecks: Mapping[str, Recheck] = {}
-        self.strays: Optional[Tuple[StrayReport, ...]] = None
+        self.strays: Optional[tuple[StrayReport, ...]] = None
         self._seq = 0
         self._held = False                              # whether there was a lease at the last beat
 
@@ -89,7 +89,7 @@ class Heartbeats:
                          strays=self.strays if self._state.ledger.format >= formats.THIRD else None,
                          generation=self._state.ledger.generation)
 
-    def _unknown(self, now: float) -> Dict[str, str]:
+    def _unknown(self, now: float) -> dict[str, str]:
         """Groups of the ledger that this node cannot know: it has not got the configuration in force for long."""
         if not self._following.lags_for_long(now):
             return {}

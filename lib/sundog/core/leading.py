@@ -1,6 +1,5 @@
 """What a node does when it is elected and while it leads: it plans, proposes and grants leases."""
 from collections import deque
-from typing import Deque
 
 from sundog.core.heartbeats import Heartbeats
 from sundog.core.lead import proofs
@@ -28,7 +27,7 @@ class Leading:
         self._following = state.following
         self._peers = state.peers
         self._heartbeats = heartbeats
-        self.early: Deque[Waiting] = deque(maxlen=_EARLY)       # heartbeats that came while we did not lead
+        self.early: deque[Waiting] = deque(maxlen=_EARLY)       # heartbeats that came while we did not lead
         self.proposed = False                           # a ledger, in this step
 
     def lead(self, now: float) -> None:

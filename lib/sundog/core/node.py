@@ -4,7 +4,7 @@ A step ends the same way whatever began it: what was chosen is learned, the lead
 ledger, failfast's deadline follows the lease, and what must be durable goes out first.
 """
 from dataclasses import replace
-from typing import List, Mapping, Optional, Tuple
+from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.dispatch import handlers
@@ -50,7 +50,7 @@ class Node:
         self._hearing = Hearing(state, self._heartbeats, self._leading, self._generation)
         self.counters = self._hearing.counters
         self._stored = stored
-        self._reported: Tuple[object, ...] = ()
+        self._reported: tuple[object, ...] = ()
         self._handlers = handlers(events.Event, "on_", self, self._hearing, self._tending, self._generation)
 
     # ---- what others may look at
@@ -151,7 +151,7 @@ class Node:
 
     # ---- a step
 
-    def step(self, now: float, event: events.Event) -> List[Effect]:
+    def step(self, now: float, event: events.Event) -> list[Effect]:
         """Take an event at an instant of this node's clock; the effects are to be carried out in order."""
         self._state.now = now
         self._leading.proposed = False

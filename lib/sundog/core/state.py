@@ -1,6 +1,6 @@
 """What the parts of one node's machine share: configuration, ledger, vote, lease and the effects of a step."""
 from dataclasses import replace
-from typing import List, Optional
+from typing import Optional
 
 from sundog.config.model import Cluster
 from sundog.core.group.agent import Agent
@@ -32,7 +32,7 @@ class State:
         self.ledger: Ledger = stored.ledger
         self.leadership: Optional[Leadership] = None
         self.now = float("-inf")                        # of the last step
-        self.out: List[Effect] = []
+        self.out: list[Effect] = []
         self.links = Watch(name, cluster)
         self.peers = Membership(cluster.nodes, cluster.timing.timeout_s)
         self.peers.learned(self.ledger)
@@ -54,7 +54,7 @@ class State:
     def say(self, code: str, severity: str, text: str, group: str = "", node: str = "") -> None:
         self.out.append(Journal(code, severity, text, group, node or self.name))
 
-    def others(self) -> List[str]:
+    def others(self) -> list[str]:
         return [node for node in self.peers.peers if node != self.name]
 
     def is_member(self, node: str, boot_id: str) -> bool:

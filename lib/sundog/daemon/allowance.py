@@ -1,6 +1,6 @@
 """Limits how often a user may write a note or ask for a change, since each of them fills the journal."""
 import math
-from typing import Callable, Dict, NamedTuple, Tuple
+from typing import Callable, NamedTuple
 
 from sundog.control.rights import Rights
 from sundog.errors import SundogError
@@ -29,7 +29,7 @@ class Allowances:
 
     def __init__(self, clock: Callable[[], float]) -> None:
         self._clock = clock
-        self._full_at: Dict[Tuple[str, Rate], float] = {}
+        self._full_at: dict[tuple[str, Rate], float] = {}
 
     def take(self, user: str, rights: Rights, operation: str) -> None:
         """Count one request that needs the right to manage. Root has no limit. Raises RateLimited."""

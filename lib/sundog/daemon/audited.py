@@ -2,7 +2,7 @@
 import os
 from collections import Counter
 from contextlib import suppress
-from typing import Callable, Dict, List, Tuple
+from typing import Callable
 
 from sundog.daemon.journal import LARGEST, RECENT, Entry, Journal, last_entries
 from sundog.incident import copies, reader
@@ -15,13 +15,13 @@ class AuditedJournal(Journal):
 
     def __init__(self, path: str, say: Callable[[str], None], largest: int = LARGEST, recent: int = RECENT) -> None:
         self.seq = 0
-        self._copies: Dict[Copy, Journal] = {}
+        self._copies: dict[Copy, Journal] = {}
         super().__init__(path, say, largest, recent)
         self._first_seq = self.seq
         self._run = os.urandom(4).hex()
         self._used = self._shares_used()
 
-    def _read(self, count: int) -> Tuple[List[Entry], bool]:
+    def _read(self, count: int) -> tuple[list[Entry], bool]:
         paths = [self.path, *(copies.path_of(self.path, copy) for copy in copies.COPIES)]
         files = [last_entries(path, max(count, 1)) for path in paths]
         entries = list(copies.in_order(found for found, _ in files))

@@ -2,7 +2,6 @@
 import asyncio
 from collections import deque
 from datetime import datetime, timezone
-from typing import Deque
 
 from sundog.daemon.journal import Entry
 
@@ -13,7 +12,7 @@ class Backlog:
     """What comes while so many wait is left out, and how much that was is told in its place."""
 
     def __init__(self) -> None:
-        self._waiting: Deque[Entry] = deque()
+        self._waiting: deque[Entry] = deque()
         self._lost = 0
         self._more = asyncio.Event()
 

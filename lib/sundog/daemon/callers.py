@@ -2,7 +2,7 @@
 import asyncio
 import os
 import pwd
-from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple, Union
+from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence, Union
 
 from sundog.control.operations import ABSENT, BadRequest, value_of
 from sundog.control.rights import CONSOLE_USER, EVERYTHING, Denied, Rights, rights_of
@@ -16,7 +16,7 @@ KEPT_S = 5.0
 MOST_LOOKUPS = 16
 _WITHIN_S = 20.0
 
-Account = Tuple[str, List[str]]         # name, authorisations
+Account = tuple[str, list[str]]         # name, authorisations
 
 
 class Caller(NamedTuple):
@@ -48,7 +48,7 @@ class Callers:
         self._loop = loop
         self._zones = zones
         self.changing = asyncio.Lock()  # usermod replaces the whole list of a user
-        self._known: Dict[Union[int, str], Tuple[float, "asyncio.Future[Union[Caller, SundogError]]"]] = {}
+        self._known: dict[Union[int, str], tuple[float, "asyncio.Future[Union[Caller, SundogError]]"]] = {}
 
     async def identify(self, uid: int, request: Mapping[str, Any]) -> Caller:
         """Root and the console may ask for a user: `as_user`, `origin`. Raises SundogError."""

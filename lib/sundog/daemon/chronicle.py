@@ -6,7 +6,7 @@ nodes merge these entries into one history (history_sync.py); incident/records.p
 A health check that fails during a suspension is written when the suspension ends.
 """
 import os
-from typing import Any, Callable, Collection, Dict, Iterable, Iterator, Mapping, Optional, Tuple
+from typing import Any, Callable, Collection, Iterable, Iterator, Mapping, Optional
 
 from sundog.core.cause import codes, sentences
 from sundog.core.cause.codes import Cause
@@ -55,11 +55,11 @@ class Chronicle:
         self._reported_leaderless = False
         self._version = ledger().version
         self._generation = ledger().generation
-        self._orders: Dict[str, float] = {}             # node -> `order` of its newest own entry
-        self._away_at: Dict[str, Tuple[float, int]] = {}        # group -> since when, and its epoch before
-        self._failed_checks: Dict[str, Dict[str, Mapping[str, Any]]] = {}       # group -> resource -> RESOURCE-ILL
-        self._resumed: Dict[str, Tuple[upkeep.Upkeep, float]] = {}      # maintenance that has ended, and when
-        self._withheld: Dict[Tuple[str, str], Entry] = {}       # by group and resource: ill, and suspended
+        self._orders: dict[str, float] = {}             # node -> `order` of its newest own entry
+        self._away_at: dict[str, tuple[float, int]] = {}        # group -> since when, and its epoch before
+        self._failed_checks: dict[str, dict[str, Mapping[str, Any]]] = {}       # group -> resource -> RESOURCE-ILL
+        self._resumed: dict[str, tuple[upkeep.Upkeep, float]] = {}      # maintenance that has ended, and when
+        self._withheld: dict[tuple[str, str], Entry] = {}       # by group and resource: ill, and suspended
 
     # ---- what only this node knows
 
@@ -158,7 +158,7 @@ class Chronicle:
         all_leave = all(name in leaving for name, member in after.members.items() if member.joined)
         for line in lines(before, after, leaving):
             served = _serving(before.groups.get(line.group, NEW))
-            more: Dict[str, Any] = {"was": served} if served else {}
+            more: dict[str, Any] = {"was": served} if served else {}
             fields = line.fields
             if line.group in after.groups:
                 entry = after.groups[line.group]

@@ -11,7 +11,7 @@ import time
 import traceback
 from collections import Counter
 from contextlib import contextmanager
-from typing import Any, Dict, Iterator, List, Optional, Tuple
+from typing import Any, Iterator, Optional
 
 from sundog.config.limits import MAX_MESSAGE_BYTES
 from sundog.control.operations import MANAGE, OPERATIONS, READ, BadRequest, required_right, understood
@@ -51,7 +51,7 @@ class Control:
         self.applied_again = ""                         # a configuration that is to be applied again: nodes leave yet
         self._server: Optional[asyncio.AbstractServer] = None
         self._clients = Tasks(loop, "a client of the control socket")
-        self._watchers: "List[asyncio.Event]" = []
+        self._watchers: "list[asyncio.Event]" = []
         self._soon: Optional[asyncio.TimerHandle] = None
         self._looked_at = float("-inf")
         self._mark: object = None
@@ -59,13 +59,13 @@ class Control:
         self._closing = False
         self._followers = self._connected = 0
         self._users: "Counter[int]" = Counter()         # connections by uid, without root's
-        self._denials: "Tuple[int, Counter[str]]" = (0, Counter())      # in which minute, and by user
+        self._denials: "tuple[int, Counter[str]]" = (0, Counter())      # in which minute, and by user
         self._allowances = Allowances(loop.time)
         self._turn = asyncio.Lock()
         self._full = False                              # and that has been said
         self._handlers = handlers()
 
-    def _zones(self) -> Dict[str, List[str]]:
+    def _zones(self) -> dict[str, list[str]]:
         return {name: zones_of(group) for name, group in self.desk.cluster.groups.items()}
 
     async def open(self) -> None:

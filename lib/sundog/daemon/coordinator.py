@@ -1,6 +1,6 @@
 """The daemon as its answers, effects and its orderly end see it. loop.Daemon is the one implementation."""
 import asyncio
-from typing import Any, Callable, Coroutine, Dict, List, Mapping, Optional, Protocol, Tuple
+from typing import Any, Callable, Coroutine, Mapping, Optional, Protocol
 
 from sundog.alertd.report import LatestReport
 from sundog.config.model import Cluster
@@ -62,12 +62,12 @@ class Coordinator(Protocol):
     def happen(self, *what: events.Event) -> None:
         """Give events to the core."""
 
-    def members(self) -> List[str]:
+    def members(self) -> list[str]:
         """The nodes that are in the cluster."""
 
     def begin(self, work: Coroutine[Any, Any, None]) -> None:
         """Run a coroutine beside the loop."""
 
     async def request(self, op: str, group: str, node: str = "", digest: str = "",
-                      voters: Tuple[str, ...] = ()) -> Dict[str, Any]:
+                      voters: tuple[str, ...] = ()) -> dict[str, Any]:
         """Ask the leader; raises NotPermitted with its refusal."""

@@ -1,5 +1,5 @@
 """The core's effects, each carried out by the part of the daemon that it is for."""
-from typing import Any, Callable, Dict, Set
+from typing import Any, Callable
 
 from sundog.core.ledger import effects, events
 from sundog.core.ledger.frames import Body
@@ -18,8 +18,8 @@ class Effects:
     def __init__(self, daemon: Coordinator, permits: Permits, requests: Requests) -> None:
         self._daemon = daemon
         self.disarmed = False           # the coordinator has stopped everything: later leases arm nothing
-        self._refused: Set[str] = set()
-        self.by_kind: Dict[type, Callable[[Any], None]] = {
+        self._refused: set[str] = set()
+        self.by_kind: dict[type, Callable[[Any], None]] = {
             effects.Send: self._send, effects.Greet: self._greet, effects.Store: self._store,
             effects.WriteDisk: self._write_disk,
             effects.Activate: self._activate, effects.Restart: self._restart, effects.Deactivate: self._deactivate,

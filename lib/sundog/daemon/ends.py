@@ -4,14 +4,14 @@ Clocks of hosts differ, and may be set: then it ends earlier or later, and nothi
 """
 import time
 from contextlib import suppress
-from typing import Awaitable, Callable, Iterator, Set, Tuple
+from typing import Awaitable, Callable, Iterator
 
 from sundog.core.lead import retiming, upkeep
 from sundog.core.ledger.ledger import Ledger
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
 
-End = Tuple[str, str, str, int]         # the request that ends it, its group and node, and when
+End = tuple[str, str, str, int]         # the request that ends it, its group and node, and when
 
 
 def ends(ledger: Ledger) -> Iterator[End]:
@@ -27,7 +27,7 @@ class Ends:
     def __init__(self, daemon: Coordinator, check_strays: Callable[[str], Awaitable[str]]) -> None:
         self._daemon = daemon
         self._check_strays = check_strays
-        self._asked: Set[End] = set()
+        self._asked: set[End] = set()
 
     def look(self) -> None:
         daemon = self._daemon

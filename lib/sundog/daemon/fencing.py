@@ -8,7 +8,7 @@ import contextlib
 import random
 import time
 import traceback
-from typing import Any, Callable, Coroutine, Dict, List, Mapping, NamedTuple, Optional, Set, Tuple
+from typing import Any, Callable, Coroutine, Mapping, NamedTuple, Optional
 
 from sundog.config.model import Cluster, FenceLevel
 from sundog.config.sections.fencing import name_of
@@ -27,7 +27,7 @@ FIRST_TEST_S = (2.0, 20.0)
 _GRACE_S = 2.0
 
 Tell = Callable[..., None]
-Plain = Dict[str, Any]
+Plain = dict[str, Any]
 Open = Callable[[FenceLevel, str], Device]
 
 
@@ -59,9 +59,9 @@ class Fencer:
         self.tell = tell
         self.begin = begin
         self.open_device = open_device or (lambda level, node: device_of(level, node, name))
-        self._seen: Dict[Tuple[str, FenceLevel], Seen] = {}
-        self._doubted: Set[Tuple[str, FenceLevel]] = set()         # they said "off" of a node that was heard
-        self._said: Dict[Tuple[str, int], Tuple[str, str]] = {}     # node, level -> boot and what was said of it last
+        self._seen: dict[tuple[str, FenceLevel], Seen] = {}
+        self._doubted: set[tuple[str, FenceLevel]] = set()         # they said "off" of a node that was heard
+        self._said: dict[tuple[str, int], tuple[str, str]] = {}     # node, level -> boot and what was said of it last
         self._timer = loop.call_later(random.uniform(*FIRST_TEST_S), self._test_others)
 
     def close(self) -> None:
@@ -82,7 +82,7 @@ class Fencer:
 
     async def _through_levels(self, order: Fence) -> None:
         """The first level that has the node off ends it; exactly one FenceDone comes of it."""
-        answers: List[str] = []
+        answers: list[str] = []
         for number, level in enumerate(self.cluster().fence.get(order.node, ())):
             if level.delay_s:
                 await asyncio.sleep(level.delay_s)
@@ -161,7 +161,7 @@ class Fencer:
         told = self.told()
         return {node: told[node]} if node else told
 
-    async def _test(self, nodes: List[str]) -> None:
+    async def _test(self, nodes: list[str]) -> None:
         await asyncio.gather(*(self._read(node, level) for node in nodes for level in self.cluster().fence.get(node, ())
                                if not FENCES.trait(level.type, "BY_HAND")))
 

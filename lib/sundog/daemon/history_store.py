@@ -8,7 +8,7 @@ import hashlib
 import json
 import os
 import threading
-from typing import Any, Dict, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.install import beside, write_whole
 from sundog.errors import SundogError
@@ -42,18 +42,18 @@ class HistoryStore:
         self._cluster = cluster
         self._path = os.path.join(folder, read.HISTORY)
         self._lock = threading.Lock()
-        self._records: Dict[Order, Stored] = {}
-        self._digests: Dict[str, int] = {}
+        self._records: dict[Order, Stored] = {}
+        self._digests: dict[str, int] = {}
         self._lines = 0                 # in the file, also those that better records have replaced
         self._is_whole = False          # the file has all records, and nothing damaged
 
-    def load(self, new_ledger_at: Optional[Tuple[int, int]] = None) -> List[Entry]:
+    def load(self, new_ledger_at: Optional[tuple[int, int]] = None) -> list[Entry]:
         """Read the history, and add what the chronicle has besides. Return the records.
 
         `new_ledger_at`: the first version that a node without a ledger has learned. A history that goes beyond that
         version, like one of another cluster, is about another ledger and is set aside.
         """
-        skipped: List[str] = []
+        skipped: list[str] = []
         with self._lock:
             kept = [one for one in read.of_file(self._path, skipped) if records.is_shared(one)]
             if any(self._is_foreign(one) or (new_ledger_at is not None and records.version(one) > new_ledger_at)
@@ -74,7 +74,7 @@ class HistoryStore:
         with self._lock:
             self._write(self._take(filter(records.is_shared, entries)))
 
-    def merge(self, lines: Iterable[Any]) -> List[Entry]:
+    def merge(self, lines: Iterable[Any]) -> list[Entry]:
         """Add what another node has sent. Return the records that are new."""
         parsed = (reader.parse(line.encode(errors="replace")) for line in lines if isinstance(line, str))
         usable = [one for one in parsed if one is not None and records.is_valid(one) and records.is_shared(one)]
@@ -86,11 +86,11 @@ class HistoryStore:
                 os.utime(os.path.join(self._folder, read.FILE))
         return added
 
-    def digests(self) -> Dict[str, str]:
+    def digests(self) -> dict[str, str]:
         with self._lock:
             return {bucket: f"{digest:x}" for bucket, digest in self._digests.items()}
 
-    def page(self, buckets: Sequence[str], start: int) -> Tuple[List[str], bool]:
+    def page(self, buckets: Sequence[str], start: int) -> tuple[list[str], bool]:
         """Return the records of these buckets from number `start` on, and whether more follow."""
         wanted = set(buckets)
         with self._lock:
@@ -105,8 +105,8 @@ class HistoryStore:
     def _is_foreign(self, record: Entry) -> bool:
         return str(record.get("cluster", self._cluster)) != self._cluster
 
-    def _take(self, entries: Iterable[Entry]) -> List[Entry]:
-        added: Dict[Order, Entry] = {}
+    def _take(self, entries: Iterable[Entry]) -> list[Entry]:
+        added: dict[Order, Entry] = {}
         for entry in entries:
             key = records.key(entry)
             rank = records.rank(entry)

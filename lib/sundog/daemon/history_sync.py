@@ -7,7 +7,7 @@ passes on what it gets. Without a leader, or with one of an earlier version, a n
 import asyncio
 import contextlib
 from functools import partial
-from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple
+from typing import Any, Callable, Optional, Sequence
 
 from sundog.control.client import Refused
 from sundog.control.operations import UNKNOWN_OP
@@ -21,7 +21,7 @@ from sundog.errors import SundogError
 from sundog.incident.times import Reading
 from sundog.peers import Older, Peers
 
-Answer = Dict[str, Any]
+Answer = dict[str, Any]
 
 #: The versions of one failover follow each other quickly, and are fetched together.
 _GATHER_S = 0.3
@@ -50,15 +50,15 @@ class HistorySync:
         self._defects = defects
         self._followed_ledger = ledger()
         self._followed_leader = leader()
-        self._new_ledger_at: Optional[Tuple[int, int]] = None   # the first version, if this node had no ledger
-        self._unstored: List[Entry] = []
+        self._new_ledger_at: Optional[tuple[int, int]] = None   # the first version, if this node had no ledger
+        self._unstored: list[Entry] = []
         self._storing = asyncio.Lock()
-        self._loading: "Optional[asyncio.Future[List[Entry]]]" = None
+        self._loading: "Optional[asyncio.Future[list[Entry]]]" = None
         self._is_loaded = False
         self._changed = asyncio.Event()
         self._running: "Optional[asyncio.Future[bool]]" = None
         self._news = self._passed_on = 0                # counts what other nodes cannot know by the ledger
-        self._recent_buckets: Set[str] = set()          # most likely to differ, so they are asked for at once
+        self._recent_buckets: set[str] = set()          # most likely to differ, so they are asked for at once
         chronicle.written = self._written
 
     def _written(self, entry: Entry) -> None:
@@ -227,7 +227,7 @@ class HistorySync:
             return False
         return True
 
-    async def _load(self) -> List[Entry]:
+    async def _load(self) -> list[Entry]:
         """The store returns its records only once, so the result has to outlast a round that is cancelled."""
         if self._loading is None:
             self._loading = in_thread(self._loop, partial(self._store.load, self._new_ledger_at))

@@ -7,12 +7,12 @@ from collections import deque
 from contextlib import suppress
 from datetime import datetime, timezone
 from io import FileIO
-from typing import Any, Callable, Deque, Dict, List, Mapping, Optional, Tuple
+from typing import Any, Callable, Mapping, Optional
 
 from sundog.incident import reader
 from sundog.text import masked, printable, shorten_message
 
-Entry = Dict[str, Any]
+Entry = dict[str, Any]
 Follower = Callable[[Entry], None]
 
 LARGEST = 4 << 20
@@ -36,10 +36,10 @@ class Journal:
         self.say = say
         self.largest = largest
         self.lost = 0
-        self._followers: List[Follower] = []
+        self._followers: list[Follower] = []
         self._cut = _ends_inside_a_line(path)
         entries, is_all = self._read(recent)
-        self._recent: Deque[Entry] = deque(entries, recent)
+        self._recent: deque[Entry] = deque(entries, recent)
         self._unread = not is_all                       # the files have entries that were never in memory
         self._file: Optional[FileIO] = None
         self._stuck = False                             # it is too long, and that has been said
@@ -48,7 +48,7 @@ class Journal:
         except OSError as error:
             self.say(f"{path}: {error.strerror}")
 
-    def _read(self, count: int) -> Tuple[List[Entry], bool]:
+    def _read(self, count: int) -> tuple[list[Entry], bool]:
         return last_entries(self.path, count)
 
     def add(self, code: str, severity: str, text: str, group: str = "", node: str = "",
@@ -107,7 +107,7 @@ class Journal:
                 self.say(f"{self.path}: no new one can be begun: {error.strerror}")
             self._stuck = True
 
-    def last(self, lines: int) -> List[Entry]:
+    def last(self, lines: int) -> list[Entry]:
         return list(self._recent)[-lines:] if lines > 0 else []
 
     def has_older(self) -> bool:
@@ -150,9 +150,9 @@ def _cleaned(value: Any) -> Any:
     return list(map(_cleaned, value)) if isinstance(value, (list, tuple)) else value
 
 
-def last_entries(path: str, count: int) -> Tuple[List[Entry], bool]:
+def last_entries(path: str, count: int) -> tuple[list[Entry], bool]:
     """Return up to `count` entries from the end of a journal and the one before it, and whether those are all."""
-    entries: List[Entry] = []
+    entries: list[Entry] = []
     for one in (path, path + ".1") if count else ():
         try:
             lines, is_all = reader.last_lines(one, count * _BYTES_OF_AN_ENTRY + reader.LONGEST_LINE)

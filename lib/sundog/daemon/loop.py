@@ -7,7 +7,7 @@ import asyncio
 import os
 import time
 from collections import deque
-from typing import Any, Callable, Coroutine, Deque, Dict, List, Mapping, Optional, Tuple
+from typing import Any, Callable, Coroutine, Mapping, Optional
 
 from sundog import fmris
 from sundog.alertd.report import LatestReport
@@ -118,7 +118,7 @@ class Daemon(Desk):
         self.pending = ""               # what the end of a coordinator that is disabled waits for
         self._clocks = Clocks(cluster.timing.guard_s, cluster.timing.timeout_s)
         self._late_at = float("-inf")
-        self._queue: Deque[events.Event] = deque()
+        self._queue: deque[events.Event] = deque()
         self._draining = False
         self._closed = False
         self._tick: Optional[asyncio.TimerHandle] = None
@@ -155,7 +155,7 @@ class Daemon(Desk):
         self.journal.follow(self._record_in_history)
         settlement.link_states = lambda peer: self.node.link_states(self.loop.time(), peer)
 
-    def start(self, adopted: Dict[str, str]) -> None:
+    def start(self, adopted: dict[str, str]) -> None:
         self.pinger.start()
         self._follow_timing()
         self.lan.open()
@@ -312,7 +312,7 @@ class Daemon(Desk):
         """When this node's lease ends, if this boot of it has its place in the ledger, as far as it knows."""
         return self.node.lease_until if join.is_member(self.name, self.boot.boot_id, self.node.ledger) else None
 
-    def members(self) -> List[str]:
+    def members(self) -> list[str]:
         """The nodes that are in the cluster, as far as this one knows."""
         return [name for name, member in self.node.ledger.members.items() if member.joined]
 
@@ -326,7 +326,7 @@ class Daemon(Desk):
         self.control.changed()
         return again
 
-    def identified(self, group: str, known: Dict[str, str]) -> None:
+    def identified(self, group: str, known: dict[str, str]) -> None:
         self.happen(events.Identified(group, known))
 
     async def record_devices(self, group: str, fmri: str) -> None:
@@ -353,7 +353,7 @@ class Daemon(Desk):
         return await self.survey.before(request, group)
 
     async def request(self, op: str, group: str, node: str = "", digest: str = "",
-                      voters: Tuple[str, ...] = (), extends: Mapping[str, Tuple[str, ...]] = {}) -> Answer:
+                      voters: tuple[str, ...] = (), extends: Mapping[str, tuple[str, ...]] = {}) -> Answer:
         """Ask the leader; raises NotPermitted with its refusal."""
         said = await self.requests.request(op, group, node, digest, voters, extends)
         return {"ok": True, "text": said.text, **(vars(said.findings) if said.findings else {})}

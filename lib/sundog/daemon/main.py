@@ -12,7 +12,7 @@ import threading
 import traceback
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from typing import Any, Dict, List, Mapping, Optional, Tuple
+from typing import Any, Mapping, Optional
 
 from sundog import resource
 from sundog.alert.syslog import Syslog
@@ -124,7 +124,7 @@ def fill(pool: ThreadPoolExecutor, count: int) -> None:
 class Run:
     """One life of the daemon on `host`; `types` are the resource types that the configuration may use."""
 
-    signals: Tuple[int, ...] = (signal.SIGTERM, signal.SIGINT)
+    signals: tuple[int, ...] = (signal.SIGTERM, signal.SIGINT)
 
     def __init__(self, paths: Paths, host: Surroundings, types: Mapping[str, type], name: Optional[str] = None) -> None:
         paths.make()
@@ -228,7 +228,7 @@ class Run:
         self.daemon.begin(self.daemon.history.run())
         self.daemon.begin(self.daemon.exchange.run())
 
-    async def _came_up(self) -> Dict[str, str]:
+    async def _came_up(self) -> dict[str, str]:
         """What the host itself has brought up, as Node.assigned. An admitted boot has stopped it."""
         if is_member(self.name, self.boot.boot_id, self.node.ledger):
             return {}
@@ -375,7 +375,7 @@ class Run:
         self.reason = reason
         self.over.set()
 
-    def _crashed(self, loop: asyncio.AbstractEventLoop, context: Dict[str, Any]) -> None:
+    def _crashed(self, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
         """A defect must not go on half-alive: SMF starts a new daemon, which adopts what runs."""
         error = context.get("exception")
         if could_not_accept(context):
@@ -400,7 +400,7 @@ class Run:
             self.shutdown.begin()
 
 
-def main(arguments: Optional[List[str]] = None) -> int:
+def main(arguments: Optional[list[str]] = None) -> int:
     if arguments or len(sys.argv) > 1:
         say("takes no arguments: everything is in /etc/sundog/cluster.yaml; sundogd --help tells more")
         return USAGE

@@ -4,7 +4,7 @@ import contextlib
 from concurrent.futures import Executor
 from dataclasses import replace
 from functools import partial
-from typing import Dict, List, Mapping, Optional, Sequence, Set, Tuple
+from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster, Resource
 from sundog.core.lead import parting
@@ -33,11 +33,11 @@ class Readiness:
         self.slow = slow
         self.loop = daemon.loop
         self.name = daemon.name
-        self.unfit: Dict[str, str] = {}                 # what preflight found last
+        self.unfit: dict[str, str] = {}                 # what preflight found last
         self.handed_over = False                        # the coordinator ends: no group is to come here any more
         self._standby = Standby(daemon.tell)
-        self._cut_off: Dict[str, str] = {}              # while a look is under way: what the network lacks by now
-        self._without_network: Set[str] = set()         # groups, when the network changed last
+        self._cut_off: dict[str, str] = {}              # while a look is under way: what the network lacks by now
+        self._without_network: set[str] = set()         # groups, when the network changed last
         self._next_look: Optional[asyncio.TimerHandle] = None
         self._rechecks = Rechecks(self.loop, self.name, lambda: daemon.settlement.cluster, lambda: daemon.node.ledger,
                                   self._failing, self._bad_monitors, daemon.happen, self.may_be_fit)
@@ -53,16 +53,16 @@ class Readiness:
         self._rechecks.check_soon()
         self.daemon.begin(self._look_at_network())
 
-    def may_be_fit(self, groups: Set[str]) -> None:
+    def may_be_fit(self, groups: set[str]) -> None:
         """What the last preflight found against these groups seems to be over: the next one does not wait."""
         if groups & self.unfit.keys():
             self.look()
 
     def _failing(self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]],
-                 known: Mapping[str, Mapping[str, str]]) -> Set[str]:
+                 known: Mapping[str, Mapping[str, str]]) -> set[str]:
         return self.host.failing(cluster, asked, known) | (asked.keys() & self.daemon.settlement.refused.keys())
 
-    def _bad_monitors(self) -> Tuple[str, ...]:
+    def _bad_monitors(self) -> tuple[str, ...]:
         """The host's own monitors, and the probes of `protection`."""
         probes = (f"protection.{name}" for name, one in self.daemon.health.troubles.items() if one.text)
         return (*self.daemon.watched.bad_of_host, *probes)
@@ -91,7 +91,7 @@ class Readiness:
             name: replace(group, resources=tuple(one for one in group.resources if (name, one.name) not in adoptable))
             for name, group in cluster.groups.items()})
 
-    def _not_begun(self, found: Dict[str, str]) -> Dict[str, str]:
+    def _not_begun(self, found: dict[str, str]) -> dict[str, str]:
         """Without groups that have begun to start here during the look, which took what they bring for leftovers."""
         active = self.daemon.execution.active()
         return {name: why for name, why in found.items() if name not in active}
@@ -108,7 +108,7 @@ class Readiness:
             self._without_network = set(found)
             self.may_be_fit(before - found.keys())
 
-    def _say_identity(self, troubles: List[str]) -> None:
+    def _say_identity(self, troubles: list[str]) -> None:
         said = self.daemon.identity
         self.daemon.identity = "; ".join(troubles)
         if self.daemon.identity not in ("", said):
@@ -116,7 +116,7 @@ class Readiness:
         elif said and not troubles:
             self.daemon.tell("IDENTITY-RIGHT", "notice", "this host's name and its key file are those of the cluster")
 
-    def _known(self) -> Dict[str, Mapping[str, str]]:
+    def _known(self) -> dict[str, Mapping[str, str]]:
         """By group, what the cluster tells its things by from others of their names."""
         return {name: self.daemon.node.known(name) for name in self.daemon.node.ledger.groups}
 

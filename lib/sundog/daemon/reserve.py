@@ -13,7 +13,7 @@ import os
 import time
 from contextlib import suppress
 from functools import partial
-from typing import Callable, List, TypeVar
+from typing import Callable, TypeVar
 
 from sundog.config.install import PRIVATE, write
 from sundog.daemon.tasks import in_thread
@@ -68,7 +68,7 @@ class Reserve:
                 return True
         return False
 
-    def _missing(self) -> List[str]:
+    def _missing(self) -> list[str]:
         return [path for path in self._paths if _size(path) < PIECE]
 
     def fill(self, renews: bool = False) -> None:

@@ -2,7 +2,7 @@
 import gc
 import os
 import sys
-from typing import List, Optional
+from typing import Optional
 
 from sundog.solaris.urgency import be_urgent
 
@@ -30,7 +30,7 @@ exit status:
 """
 
 
-def main(arguments: Optional[List[str]] = None) -> int:
+def main(arguments: Optional[list[str]] = None) -> int:
     given = sys.argv[1:] if arguments is None else arguments
     if "--witness" in given:
         from sundog.witness.main import main as witness

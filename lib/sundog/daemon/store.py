@@ -8,7 +8,7 @@ import hashlib
 import os
 import struct
 from functools import partial
-from typing import Optional, Tuple
+from typing import Optional
 
 from sundog.config.install import sync_directory, to_look_at
 from sundog.core.ledger.effects import Stored
@@ -127,7 +127,7 @@ def _digest(sequence: int, text: bytes) -> bytes:
     return hashlib.sha256(sequence.to_bytes(8, "big") + text).digest()
 
 
-def _whole(raw: bytes) -> Optional[Tuple[int, Optional[Stored]]]:
+def _whole(raw: bytes) -> Optional[tuple[int, Optional[Stored]]]:
     """(sequence, record) of a place that is whole; the record is None when another version of Sundog wrote it."""
     if len(raw) < _HEAD.size:
         return None

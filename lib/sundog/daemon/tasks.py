@@ -1,7 +1,7 @@
 """What runs beside the event loop's callbacks: coroutines, held until they end, their failures made known; threads."""
 import asyncio
 import threading
-from typing import Any, Callable, Coroutine, Mapping, Set
+from typing import Any, Callable, Coroutine, Mapping
 
 from sundog.errors import NoThread, SundogError
 
@@ -15,7 +15,7 @@ class Tasks:
     def __init__(self, loop: asyncio.AbstractEventLoop, what: str) -> None:
         self._loop = loop
         self._what = what
-        self._running: "Set[asyncio.Task[None]]" = set()
+        self._running: "set[asyncio.Task[None]]" = set()
 
     def begin(self, work: Coroutine[Any, Any, None]) -> "asyncio.Task[None]":
         task = self._loop.create_task(work)

@@ -1,6 +1,5 @@
 """Tells the core which failback windows are open, by the local time of the host that leads."""
 import time
-from typing import List
 
 from sundog.config.sections.placement import window_is_open
 from sundog.core.lead import failback
@@ -27,7 +26,7 @@ class Windows:
         if due:
             daemon.begin(self._tell(due))
 
-    async def _tell(self, groups: List[str]) -> None:
+    async def _tell(self, groups: list[str]) -> None:
         try:
             await self._daemon.request(failback.WINDOW, ",".join(groups))
         except NotPermitted:

@@ -3,7 +3,6 @@
 One `name=value` a line. Exit status of `status`: 0 on, 2 off, 1 failed; of the other actions: 0 done. Some agents also
 end with 2 when they are misused or lack a file: it means off only with the words that all of them print then.
 """
-from typing import List, Tuple
 
 from sundog.config.model import FenceLevel
 from sundog.config.sections import agents
@@ -26,7 +25,7 @@ def build(spec: Record, cluster: str) -> Agent:
     return agents.build(spec)
 
 
-def identity(spec: Record) -> Tuple[str, ...]:
+def identity(spec: Record) -> tuple[str, ...]:
     if "agent" not in spec:
         return ()
     agent = str(spec.value("agent"))
@@ -96,7 +95,7 @@ class AgentDevice(Device):
                            done.last_line or None)
         return done
 
-    def _secrets(self) -> List[Tuple[str, str]]:
+    def _secrets(self) -> list[tuple[str, str]]:
         files = (*self.params.secrets, ("password", self.params.password_file))
         return [(name, secret(path)) for name, path in files if path]
 

@@ -10,7 +10,7 @@ import json
 import ssl
 import threading
 import time
-from typing import Annotated, Any, Dict, List, Mapping, NamedTuple, Optional
+from typing import Annotated, Any, Mapping, NamedTuple, Optional
 from urllib.parse import urljoin, urlsplit
 
 from sundog.config.fields import AbsPath, Address, Field
@@ -144,10 +144,10 @@ class RedfishDevice(Device):
         target = action.get("target") or f"{path}/Actions/ComputerSystem.Reset"
         self._exchange("POST", str(target), until, {"ResetType": kind})
 
-    def _get(self, path: str, until: float) -> Dict[str, Any]:
+    def _get(self, path: str, until: float) -> dict[str, Any]:
         return self._exchange("GET", path, until)
 
-    def _exchange(self, verb: str, path: str, until: float, body: Optional[Dict[str, str]] = None) -> Dict[str, Any]:
+    def _exchange(self, verb: str, path: str, until: float, body: Optional[dict[str, str]] = None) -> dict[str, Any]:
         """One redirect is followed: some controllers send who asks for /redfish/v1/Systems to /redfish/v1/Systems/."""
         answer = self._asked(verb, path, until, body)
         if answer.status == 401 and not self._token:
@@ -189,7 +189,7 @@ class RedfishDevice(Device):
             raise FenceFailed(f"{self.name} sends {verb} {path} to another host", self._by_hand(path), location)
         return to._replace(scheme="", netloc="").geturl()
 
-    def _asked(self, verb: str, path: str, until: float, body: Optional[Dict[str, str]], login: bool = True) -> Answer:
+    def _asked(self, verb: str, path: str, until: float, body: Optional[dict[str, str]], login: bool = True) -> Answer:
         own = self.params
         left_s = until - time.monotonic()
         if left_s <= 0:
@@ -216,7 +216,7 @@ class RedfishDevice(Device):
         finally:
             connection.close()
 
-    def _understood(self, verb: str, path: str, status: int, text: bytes) -> Dict[str, Any]:
+    def _understood(self, verb: str, path: str, status: int, text: bytes) -> dict[str, Any]:
         said = f"status {status} {_told(text)}".strip()
         if status == 401:
             raise LoginRefused(f"{self.name} does not take user {self.params.user} or the password in "
@@ -264,6 +264,6 @@ def _told(text: bytes) -> str:
     """The service's own words for what went wrong (DSP0266, 8.6)."""
     error = _mapping(_mapping(_read(text)).get("error"))
     more = error.get("@Message.ExtendedInfo")
-    parts: List[Any] = [_mapping(one).get("Message") for one in more] if isinstance(more, list) else []
+    parts: list[Any] = [_mapping(one).get("Message") for one in more] if isinstance(more, list) else []
     words = [one for one in (*parts, error.get("message")) if isinstance(one, str) and one]
     return clean(" ".join(words[:len(parts)] or words), 400) or clean(text, 200)

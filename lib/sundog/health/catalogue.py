@@ -1,5 +1,5 @@
 """Every problem code, with its severity and how alerts treat it. docs/reference/health.md has the same table."""
-from typing import Dict, NamedTuple
+from typing import NamedTuple
 
 #: The verdict on a cluster. `critical` also names a severity.
 OK = "ok"
@@ -25,7 +25,7 @@ class ProblemType(NamedTuple):
     incident: bool = False
 
 
-PROBLEM_TYPES: Dict[str, ProblemType] = {
+PROBLEM_TYPES: dict[str, ProblemType] = {
     "no-quorum": ProblemType(
         CRITICAL, "cluster", 30, "this node is in no partition with a majority of the votes", incident=True),
     "group-owner-down": ProblemType(

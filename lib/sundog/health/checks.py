@@ -1,5 +1,5 @@
 """The problems that a node finds in the results of its own health checks. The rows are those of the status."""
-from typing import Any, Iterator, List, Mapping, Optional, Union
+from typing import Any, Iterator, Mapping, Optional, Union
 
 from sundog.config.model import Cluster, Group, Monitor, Resource
 from sundog.core.ledger import upkeep
@@ -25,7 +25,7 @@ def of_group(group: Group, node: str, ledger: Ledger, states: Mapping[str, str],
     not_online = {name: state for name, state in states.items()
                   if state != "online" and name not in frozen and not is_suspended}
     failures = [f"{name} is {state}" for name, state in not_online.items() if state in _STOPPED_STATES]
-    checks: List[Union[Resource, Monitor]] = [*group.resources, *group.monitors]
+    checks: list[Union[Resource, Monitor]] = [*group.resources, *group.monitors]
     for check in (one for one in checks if one.name in rows):
         row = rows[check.name]
         name = f"{group.name}.{check.name}"

@@ -1,5 +1,5 @@
 """What the health model judges besides the ledger: a report of each node, and the leader's view of the cluster."""
-from typing import Any, Mapping, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger
@@ -22,21 +22,21 @@ class FenceTest(NamedTuple):
 
 class NodeReport(NamedTuple):
     """What only the node itself can know. It changes with the state of the node, and not as time passes."""
-    problems: Tuple[Problem, ...] = ()                  # of its host, daemons and health checks
-    reached: Tuple[str, ...] = ()                       # quorum devices and disk links that answered lately
-    unreached: Tuple[str, ...] = ()                     # those that have been silent for long
-    silent_links: Tuple[Tuple[str, str], ...] = ()      # peer and link
-    fence_tests: Tuple[FenceTest, ...] = ()
+    problems: tuple[Problem, ...] = ()                  # of its host, daemons and health checks
+    reached: tuple[str, ...] = ()                       # quorum devices and disk links that answered lately
+    unreached: tuple[str, ...] = ()                     # those that have been silent for long
+    silent_links: tuple[tuple[str, str], ...] = ()      # peer and link
+    fence_tests: tuple[FenceTest, ...] = ()
     resources: Mapping[str, Mapping[str, str]] = {}     # group -> resource -> state, where that is not online
     is_distrusted: bool = False                         # its vote file has lost data, so it does not vote
 
 
 class ClusterView(NamedTuple):
     """What the leader knows from heartbeats and votes. Without a leader, only `silent` is known."""
-    silent: Tuple[str, ...] = ()                        # nodes that have not been heard for timing.timeout
+    silent: tuple[str, ...] = ()                        # nodes that have not been heard for timing.timeout
     lost_votes: Mapping[str, str] = {}                  # voter -> why it does not vote
     no_standby: Mapping[str, str] = {}                  # group -> what keeps it from its other nodes
-    old_configuration: Tuple[str, ...] = ()             # nodes
+    old_configuration: tuple[str, ...] = ()             # nodes
 
 
 class Evidence(NamedTuple):
@@ -52,7 +52,7 @@ class Evidence(NamedTuple):
     view: Optional[ClusterView]
     reports: Mapping[str, NodeReport]
     waits: str = ""
-    older: Tuple[str, ...] = ()
+    older: tuple[str, ...] = ()
     layout_failures: Sequence[Mapping[str, Any]] = ()   # as in the status
 
     def is_up(self, node: str) -> bool:

@@ -1,5 +1,5 @@
 """The problems of groups that follow from the ledger: is each wanted group serving, and where it should be?"""
-from typing import Dict, Iterator, Optional, Sequence
+from typing import Iterator, Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -31,13 +31,13 @@ def is_owner_down(entry: GroupEntry, evidence: Evidence) -> bool:
     return not evidence.is_up(entry.owner) and not evidence.ledger.is_detached(entry.owner, entry.boot_id)
 
 
-def serving(evidence: Evidence, found: Sequence[Problem]) -> Dict[str, Optional[bool]]:
+def serving(evidence: Evidence, found: Sequence[Problem]) -> dict[str, Optional[bool]]:
     """Return for each group whether it serves: None where the evidence is missing or old."""
     interrupted = {problem.group for problem in found if problem.code in ("group-unhealthy", "group-in-transition")}
     unchecked = {problem.group for problem in found if problem.code == "check-unknown"}
     blind_nodes = {problem.node for problem in found if problem.code in _HIDE_THE_CHECKS}
     is_unjudged = any(problem.code == "health-failed" for problem in found)
-    states: Dict[str, Optional[bool]] = {}
+    states: dict[str, Optional[bool]] = {}
     for name in evidence.cluster.groups:
         entry = evidence.ledger.groups.get(name, NEW)
         if not evidence.has_quorum:

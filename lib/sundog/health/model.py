@@ -1,5 +1,5 @@
 """Finds all problems of a cluster in the evidence. The same evidence gives the same problems on every node."""
-from typing import Iterator, List, NamedTuple
+from typing import Iterator, NamedTuple
 
 from sundog.core.lead import whole
 from sundog.core.ledger import timeouts, upkeep
@@ -10,10 +10,10 @@ from sundog.health.problem import Problem, listed, worst_first
 
 class Assessment(NamedTuple):
     evidence: Evidence
-    problems: List[Problem]
+    problems: list[Problem]
 
 
-def assess(evidence: Evidence) -> List[Problem]:
+def assess(evidence: Evidence) -> list[Problem]:
     """Return the problems, worst first.
 
     Without quorum the ledger may be out of date, so nothing is concluded from it about groups or standbys.

@@ -1,5 +1,5 @@
 """Reads the evidence that a node's core has. The coordinator and the simulator both use it."""
-from typing import Callable, Dict, List, Mapping, Tuple
+from typing import Callable, Mapping
 
 from sundog.config.model import Cluster
 from sundog.core.group import placement
@@ -22,7 +22,7 @@ def has_quorum(node: Node, now: float) -> bool:
     return node.leader is not None or (node.lease_until is not None and now < node.lease_until)
 
 
-def heard_nodes(node: Node, now: float) -> List[str]:
+def heard_nodes(node: Node, now: float) -> list[str]:
     """Return the node itself and the others that it exchanges frames with, in the order of the configuration."""
     since = now - node.links.patience_s
     return [name for name in node.cluster.nodes if name == node.name
@@ -58,7 +58,7 @@ def cluster_view(node: Node, now: float,
     return ClusterView(tuple(silent), _lost_votes(node, now), no_standby, tuple(old_configuration))
 
 
-def _lost_votes(node: Node, now: float) -> Dict[str, str]:
+def _lost_votes(node: Node, now: float) -> dict[str, str]:
     ledger = node.ledger
     ages = node.voting.roll.ages(now)
     lost = {}
@@ -95,7 +95,7 @@ def core_report(node: Node, now: float) -> NodeReport:
                       is_distrusted=bool(node.voting.roll.distrust))
 
 
-def _silent_links(node: Node, now: float) -> Tuple[Tuple[str, str], ...]:
+def _silent_links(node: Node, now: float) -> tuple[tuple[str, str], ...]:
     silent = []
     for peer, shared in node.links.ways.items():
         member = node.ledger.members.get(peer)

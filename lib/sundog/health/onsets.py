@@ -1,5 +1,5 @@
 """When each problem began. The collector's times replace a node's own, so that all nodes give the same."""
-from typing import Dict, Iterable, Mapping, NamedTuple
+from typing import Iterable, Mapping, NamedTuple
 
 from sundog.health.problem import Key
 
@@ -11,7 +11,7 @@ class Onset(NamedTuple):
 
 class Onsets:
     def __init__(self) -> None:
-        self.by_key: Dict[Key, Onset] = {}
+        self.by_key: dict[Key, Onset] = {}
 
     def follow(self, keys: Iterable[Key], now: Onset, is_complete: bool) -> None:
         """Note the present problems. Others are over, unless the evidence is incomplete, as during an election."""

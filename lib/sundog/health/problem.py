@@ -1,5 +1,5 @@
 """A problem, the order of problems, and the verdict that follows from them."""
-from typing import Any, Dict, Iterable, List, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, Iterable, NamedTuple, Optional, Sequence
 
 from sundog.health.catalogue import CRITICAL, DEGRADED, OK, PROBLEM_TYPES, STOPPED
 
@@ -7,7 +7,7 @@ _RANKS = {code: rank for rank, code in enumerate(PROBLEM_TYPES)}
 _MOST_NAMES = 6
 
 #: Code, name of the subject, and node or "". It identifies a problem while the problem lasts.
-Key = Tuple[str, str, str]
+Key = tuple[str, str, str]
 
 
 class Problem(NamedTuple):
@@ -28,7 +28,7 @@ class Problem(NamedTuple):
     def severity(self) -> str:
         return PROBLEM_TYPES[self.code].severity
 
-    def as_json(self, since: float, since_s: float) -> Dict[str, Any]:
+    def as_json(self, since: float, since_s: float) -> dict[str, Any]:
         """`since` is in seconds since the epoch, and `since_s` the age by a monotonic clock."""
         kind = PROBLEM_TYPES[self.code]
         return {"code": self.code, "severity": kind.severity, "subject": {"kind": kind.subject, "name": self.name},
@@ -37,9 +37,9 @@ class Problem(NamedTuple):
                 "alert_after_s": kind.alert_after_s}
 
 
-def worst_first(problems: Iterable[Problem]) -> List[Problem]:
+def worst_first(problems: Iterable[Problem]) -> list[Problem]:
     """Sort the problems in the order of the catalogue. Of those with one key, the first is kept."""
-    unique: Dict[Key, Problem] = {}
+    unique: dict[Key, Problem] = {}
     for problem in problems:
         unique.setdefault(problem.key, problem)
     return sorted(unique.values(), key=lambda problem: (_RANKS[problem.code], problem.key))

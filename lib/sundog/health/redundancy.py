@@ -1,5 +1,5 @@
 """Lost redundancy: everything serves, but the next failure would not be survived as configured."""
-from typing import Dict, FrozenSet, Iterator, List, Mapping, Set, Tuple
+from typing import Iterator, Mapping
 
 from sundog.core.ledger import upkeep
 from sundog.core.ledger.ledger import NEW, ONLINE
@@ -80,7 +80,7 @@ def _voter(evidence: Evidence, name: str) -> str:
 
 def _links(evidence: Evidence, reports: Reports) -> Iterator[Problem]:
     """One problem for each link. It names a node if all broken pairs have that one node in common."""
-    pairs: Dict[str, Set[FrozenSet[str]]] = {}
+    pairs: dict[str, set[frozenset[str]]] = {}
     for node, report in reports.items():
         for name in report.unreached:
             if name in evidence.cluster.beating:
@@ -105,7 +105,7 @@ def _is_disk_unreached(link: str, reports: Reports, *nodes: str) -> bool:
 
 def _fence_devices(reports: Reports) -> Iterator[Problem]:
     """Any node may be the leader that has to fence, so a device has to work from each."""
-    devices: Dict[Tuple[str, str], Dict[str, FenceTest]] = {}
+    devices: dict[tuple[str, str], dict[str, FenceTest]] = {}
     for node, report in reports.items():
         for test in report.fence_tests:
             devices.setdefault((test.target, test.device), {})[node] = test
@@ -132,6 +132,6 @@ def _standbys(evidence: Evidence, view: ClusterView) -> Iterator[Problem]:
                       f"see 'sundog explain {name}'", name, planned=_are_in_maintenance(evidence, standbys))
 
 
-def _are_in_maintenance(evidence: Evidence, nodes: List[str]) -> bool:
+def _are_in_maintenance(evidence: Evidence, nodes: list[str]) -> bool:
     ledger = evidence.ledger
     return all(upkeep.drained(ledger.upkeep, node) is not None or node in ledger.detached for node in nodes)

@@ -1,5 +1,5 @@
 """Evidence as the plain values that nodes exchange. Readers ignore fields that a later version appends."""
-from typing import Any, Dict, List, Mapping
+from typing import Any, Mapping
 
 from sundog.health.catalogue import PROBLEM_TYPES
 from sundog.health.evidence import ClusterView, FenceTest, NodeReport
@@ -23,7 +23,7 @@ def read_report(plain: Mapping[str, Any]) -> NodeReport:
         is_distrusted=bool(plain["is_distrusted"]))
 
 
-def _read_problem(fields: List[Any]) -> Problem:
+def _read_problem(fields: list[Any]) -> Problem:
     code, name, node, message, remedy, group, planned = fields[:7]
     problem = Problem(str(code), str(name), str(node) if node else None, str(message), str(remedy),
                       str(group) if group else None, bool(planned))
@@ -39,14 +39,14 @@ def read_view(plain: Mapping[str, Any]) -> ClusterView:
                        tuple(map(str, plain["old_configuration"])))
 
 
-def write_onsets(onsets: Mapping[Key, Onset], now: float) -> List[List[Any]]:
+def write_onsets(onsets: Mapping[Key, Onset], now: float) -> list[list[Any]]:
     """Monotonic instants mean nothing on another node, so ages travel."""
     return [[*key, round(now - onset.at, 2), onset.since] for key, onset in onsets.items()]
 
 
-def read_onsets(rows: List[List[Any]], now: float) -> Dict[Key, Onset]:
+def read_onsets(rows: list[list[Any]], now: float) -> dict[Key, Onset]:
     return {(str(row[0]), str(row[1]), str(row[2])): Onset(now - float(row[3]), int(row[4])) for row in rows}
 
 
-def _texts(plain: Mapping[str, Any]) -> Dict[str, str]:
+def _texts(plain: Mapping[str, Any]) -> dict[str, str]:
     return {str(name): str(text) for name, text in plain.items()}

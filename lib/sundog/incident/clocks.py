@@ -4,7 +4,7 @@ An entry has the wall clock (`time`), the host's monotonic clock (`at`) and its 
 The wall clock was set back between two entries if it has advanced less than the monotonic clock.
 """
 from datetime import datetime, timezone
-from typing import Any, Dict, Iterable, Iterator, List, Mapping, NamedTuple, Sequence, Tuple
+from typing import Any, Iterable, Iterator, Mapping, NamedTuple, Sequence
 
 Entry = Mapping[str, Any]
 
@@ -45,12 +45,12 @@ def seq_of(entry: Entry) -> int:
     return seq if type(seq) is int else 0
 
 
-def with_peaks(entries: Iterable[Entry]) -> Iterator[Tuple[float, Entry]]:
+def with_peaks(entries: Iterable[Entry]) -> Iterator[tuple[float, Entry]]:
     """Yield each entry with the latest time that its host's clock had shown when it was written.
 
     That is the entry's own time, except after the clock was set back. `entries` are in the order of their writing.
     """
-    last: Dict[object, Reading] = {}
+    last: dict[object, Reading] = {}
     for entry in entries:
         host = entry.get("host")
         wall_s = seconds(entry.get("time", ""))
@@ -71,9 +71,9 @@ def with_peaks(entries: Iterable[Entry]) -> Iterator[Tuple[float, Entry]]:
         yield peak_s, entry
 
 
-def present_times(entries: Sequence[Entry], now_s: float, now_at: float) -> List[float]:
+def present_times(entries: Sequence[Entry], now_s: float, now_at: float) -> list[float]:
     """Return the times of one host's entries, oldest first, by its clock as it is set now. They never decrease."""
-    times: List[float] = []
+    times: list[float] = []
     later_s = now_s
     later_at = now_at
     step_s = 0.0

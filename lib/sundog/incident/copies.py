@@ -6,7 +6,7 @@ its share of a journal file; beyond that its lines go to their own file alone. R
 import heapq
 import os
 from contextlib import suppress
-from typing import Any, Dict, Iterable, Iterator, Mapping, NamedTuple, Optional, Tuple
+from typing import Any, Iterable, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.incident.clocks import seq_of
 from sundog.incident.reader import stream
@@ -48,16 +48,16 @@ def with_copies(journal: str, entries: Iterable[Mapping[str, Any]]) -> Iterator[
     return in_order([entries, *(_readable(path_of(journal, copy)) for copy in COPIES)])
 
 
-def in_order(files: Iterable[Iterable[Any]]) -> Iterator[Dict[str, Any]]:
+def in_order(files: Iterable[Iterable[Any]]) -> Iterator[dict[str, Any]]:
     """Merge the files of one host in the order of writing. An entry that two of them have comes once."""
-    last: Optional[Dict[str, Any]] = None
+    last: Optional[dict[str, Any]] = None
     for _, entry in heapq.merge(*map(_numbered, files), key=lambda pair: pair[0]):
         if entry != last or not seq_of(entry):
             yield entry
         last = entry
 
 
-def _numbered(entries: Iterable[Dict[str, Any]]) -> Iterator[Tuple[Tuple[int, bool], Dict[str, Any]]]:
+def _numbered(entries: Iterable[dict[str, Any]]) -> Iterator[tuple[tuple[int, bool], dict[str, Any]]]:
     """An entry without a number comes after the last one that has."""
     seq = 0
     for entry in entries:
@@ -65,7 +65,7 @@ def _numbered(entries: Iterable[Dict[str, Any]]) -> Iterator[Tuple[Tuple[int, bo
         yield (seq, not seq_of(entry)), entry
 
 
-def _readable(path: str) -> Iterator[Dict[str, Any]]:
+def _readable(path: str) -> Iterator[dict[str, Any]]:
     for one in (path + ".1", path):
         with suppress(OSError):
             yield from stream(one)

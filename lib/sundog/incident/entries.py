@@ -5,7 +5,7 @@ from collections import deque
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta, timezone
-from typing import Any, Dict, Iterable, Iterator, List, Mapping, Optional, Sequence, Tuple
+from typing import Any, Iterable, Iterator, Mapping, Optional, Sequence
 
 from sundog.config.fields import BadValue, Duration
 from sundog.incident import clocks
@@ -57,7 +57,7 @@ class Choice:
             and (not self.text or self.text.casefold() in str(entry.get("text")).casefold()) \
             and (not self.hosts or entry.get("host") in self.hosts)
 
-    def select(self, found: Iterable[Entry]) -> Iterator[Tuple[float, Entry]]:
+    def select(self, found: Iterable[Entry]) -> Iterator[tuple[float, Entry]]:
         """The entries that fit, each with the latest time that its host's clock had shown by then.
 
         `since` is a place in the journal: what was written after it fits, also if the clock was set back meanwhile.
@@ -67,12 +67,12 @@ class Choice:
         return ((peak_s, entry) for peak_s, entry in clocks.with_peaks(found)
                 if peak_s >= since_s and others.fits(entry))
 
-    def last(self, found: Iterable[Entry], lines: int) -> List[Entry]:
+    def last(self, found: Iterable[Entry], lines: int) -> list[Entry]:
         return list(deque((entry for _, entry in self.select(found)), lines))
 
-    def last_merged(self, journals: Iterable[Iterable[Entry]], lines: int) -> List[Entry]:
+    def last_merged(self, journals: Iterable[Iterable[Entry]], lines: int) -> list[Entry]:
         """The last entries of several journals by time, each once. No more than `lines` entries are in memory."""
-        kept: List[Tuple[float, str, int, Tuple[str, ...], Entry]] = []
+        kept: list[tuple[float, str, int, tuple[str, ...], Entry]] = []
         identities = set()
         fitting = (pair for journal in journals for pair in self.select(journal))
         for number, (peak_s, entry) in enumerate(fitting):
@@ -84,7 +84,7 @@ class Choice:
                     identities.remove(heapq.heappop(kept)[3])
         return [one[4] for one in sorted(kept)]
 
-    def request(self, lines: int) -> Dict[str, Any]:
+    def request(self, lines: int) -> dict[str, Any]:
         """The control request for these entries. A single group is named as such, for its administrator's right."""
         words = {key: value if isinstance(value, str) else ",".join(value) for key, value in vars(self).items()}
         return {"op": "journal", "lines": lines, **{key: word for key, word in words.items() if word},
@@ -119,7 +119,7 @@ def _by_the_clock(word: str, now: datetime) -> datetime:
         raise BadValue(f"{word!r} is no time: write {TIMES}") from None
 
 
-def read(path: str) -> List[Entry]:
+def read(path: str) -> list[Entry]:
     """All entries of a journal, or of what 'sundog log --json' has printed. Raises NoJournal."""
     return list(each(path))
 
@@ -139,22 +139,22 @@ def each(path: str, damage: Optional[Damage] = None) -> Iterator[Entry]:
                         "'sundog log --json' has printed")
 
 
-def merged(journals: Iterable[Sequence[Entry]]) -> List[Entry]:
+def merged(journals: Iterable[Sequence[Entry]]) -> list[Entry]:
     """By time; what several of them have is there once."""
-    seen: Dict[Tuple[str, ...], Entry] = {}
+    seen: dict[tuple[str, ...], Entry] = {}
     for journal in journals:
         for entry in journal:
             seen.setdefault(identity(entry), entry)
     return sorted(seen.values(), key=lambda entry: str(entry["time"]))
 
 
-def identity(entry: Entry) -> Tuple[str, ...]:
+def identity(entry: Entry) -> tuple[str, ...]:
     """The same for an entry and for its shortened copy among last words."""
     text = shorten_message(str(entry.get("text")), LONGEST_LAST_WORDS)
     return str(entry.get("time")), str(entry.get("code")), text, str(entry.get("at"))
 
 
-def of_cluster(answers: Mapping[str, Mapping[str, Any]], lines: int, each: int) -> Dict[str, Any]:
+def of_cluster(answers: Mapping[str, Mapping[str, Any]], lines: int, each: int) -> dict[str, Any]:
     """One answer from those of the hosts, which were asked for `each` entries."""
     reached = {node: answer for node, answer in answers.items() if answer["ok"]}
     # The latest clock is the common one; which one it is does not change the order.
@@ -162,7 +162,7 @@ def of_cluster(answers: Mapping[str, Mapping[str, Any]], lines: int, each: int) 
     journals = [_timed(node, answer, now_s) for node, answer in reached.items()]
     # Before the first entry of a host that has more, the merged log would have gaps.
     starts = [one[0][:2] for one in journals if lines > len(one) >= each]
-    once: Dict[Tuple[str, ...], Tuple[float, str, Entry]] = {}
+    once: dict[tuple[str, ...], tuple[float, str, Entry]] = {}
     for timed in (timed for journal in journals for timed in journal if not starts or timed[:2] >= max(starts)):
         once.setdefault(identity(timed[2]), timed)
     ordered = [entry for _, _, entry in sorted(once.values(), key=lambda timed: timed[:2])]
@@ -173,7 +173,7 @@ def of_cluster(answers: Mapping[str, Mapping[str, Any]], lines: int, each: int) 
                         for node, cursor in answer.get("cursors", {}).items()}}
 
 
-def _timed(node: str, answer: Mapping[str, Any], now_s: float) -> List[Tuple[float, str, Entry]]:
+def _timed(node: str, answer: Mapping[str, Any], now_s: float) -> list[tuple[float, str, Entry]]:
     """A host's entries by their times on the common clock, which shows `now_s`. An earlier version tells no clock."""
     found = answer["entries"]
     own = [entry for entry in found if entry.get("host") == node] if "clock" in answer else []
@@ -194,13 +194,13 @@ def advised(entry: Entry) -> Entry:
     return {**entry, "remedy": code.remedy.replace("`", "'") if code else ""}
 
 
-def last_words() -> List[Entry]:
+def last_words() -> list[Entry]:
     """Raises NoJournal."""
     path = os.path.join(os.path.dirname(JOURNAL), LAST_WORDS)
     return here(path) if os.path.exists(path) else []
 
 
-def here(path: str = "") -> List[Entry]:
+def here(path: str = "") -> list[Entry]:
     """This host's journal, or the one at `path`, with the one before it. Raises NoJournal."""
     return list(each_here(path))
 

@@ -1,5 +1,5 @@
 """How long each group took to start and to stop, by the chronicle. Durations are seconds."""
-from typing import Dict, Iterable, List, NamedTuple, Optional, Sequence
+from typing import Iterable, NamedTuple, Optional, Sequence
 
 from sundog.incident import read
 from sundog.incident.moves import NOTICED, PASSED_ON, STARTED, STOPPED, Entry, moves
@@ -34,13 +34,13 @@ def median(values: Sequence[float]) -> Optional[float]:
     return round(sorted(values)[len(values) // 2], 3) if values else None
 
 
-def of_folder(folder: str, groups: Iterable[str]) -> Dict[str, Times]:
+def of_folder(folder: str, groups: Iterable[str]) -> dict[str, Times]:
     """Raises ConfigProblem where it has no chronicle."""
     return experience(read.entries(folder), groups)
 
 
-def experience(entries: Iterable[Entry], groups: Iterable[str]) -> Dict[str, Times]:
-    own: Dict[str, List[Entry]] = {name: [] for name in groups}
+def experience(entries: Iterable[Entry], groups: Iterable[str]) -> dict[str, Times]:
+    own: dict[str, list[Entry]] = {name: [] for name in groups}
     for entry in entries:
         for name in own if entry["code"] == "NODE-DOWN" else own.keys() & {entry.get("group")}:
             own[name].append(entry)

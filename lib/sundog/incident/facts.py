@@ -1,5 +1,5 @@
 """What an entry of a chronicle or journal says, as data. The text is only consulted for entries without fields."""
-from typing import Any, Dict, Mapping
+from typing import Any, Mapping
 
 from sundog.core.cause import codes, legacy, sentences
 from sundog.core.cause.codes import Cause
@@ -29,7 +29,7 @@ def finding(entry: Entry) -> Cause:
     return legacy.finding_of_entry(str(entry["code"]), str(entry["text"]))
 
 
-def finding_fields(detail: str, resource: str = "", monitor: str = "") -> Dict[str, Any]:
+def finding_fields(detail: str, resource: str = "", monitor: str = "") -> dict[str, Any]:
     """Return the `fields` of a journal entry from which `finding` reads this."""
     found = Cause(codes.RESOURCE_FAILED, resource=resource, monitor=monitor, detail=detail).as_json()
     return {"cause": found, **{name: found[name] for name in ("resource", "monitor") if name in found}}

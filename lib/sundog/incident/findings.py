@@ -3,7 +3,7 @@
 Each is an incident of its own: a full disk must not keep the incident of a failover open. A node that is cut off opens
 its incident alone, so the id depends on nothing that the other nodes do meanwhile.
 """
-from typing import Dict, List, Optional, Tuple
+from typing import Optional
 
 from sundog.core.cause import sentences
 from sundog.incident import facts
@@ -25,12 +25,12 @@ class NodeIncidents:
     """`found` has each incident with the place of its first entry in the history."""
 
     def __init__(self) -> None:
-        self.found: List[Tuple[int, Incident]] = []
-        self._began_at: List[float] = []
-        self._monitors: Dict[str, Dict[str, int]] = {}  # node -> monitor -> its open incident, as an index of `found`
-        self._no_quorum: Dict[str, int] = {}            # node -> the same
-        self._taken: Dict[Tuple[str, int], int] = {}    # node and number of an id -> a higher number to try
-        self._repeats: Dict[str, int] = {}
+        self.found: list[tuple[int, Incident]] = []
+        self._began_at: list[float] = []
+        self._monitors: dict[str, dict[str, int]] = {}  # node -> monitor -> its open incident, as an index of `found`
+        self._no_quorum: dict[str, int] = {}            # node -> the same
+        self._taken: dict[tuple[str, int], int] = {}    # node and number of an id -> a higher number to try
+        self._repeats: dict[str, int] = {}
 
     def take(self, place: int, at: float, entry: Entry) -> None:
         code = str(entry["code"])

@@ -1,5 +1,5 @@
 """An incident, as commands, the console and alerts get it."""
-from typing import Any, Mapping, NamedTuple, Optional, Tuple
+from typing import Any, Mapping, NamedTuple, Optional
 
 Entry = Mapping[str, Any]
 
@@ -53,12 +53,12 @@ class Incident(NamedTuple):
     changed: str                        # when the last of it happened
     asked: bool                         # planned work, and all of it went well
     cause: str
-    groups: Tuple[Fared, ...]
-    nodes: Tuple[Lost, ...]
+    groups: tuple[Fared, ...]
+    nodes: tuple[Lost, ...]
     leaderless: str                     # the host that hears no leader; "": it hears one
     late: bool                          # no node has seen it happen, only its result
     own: bool                           # it has changed nothing in the ledger, so `by` reports it, not the leader
-    entries: Tuple[Entry, ...]
+    entries: tuple[Entry, ...]
     finding: Optional[Finding] = None   # it is about this alone
     by: str = ""                        # the node that has opened an `own` incident
     lasted_s: Optional[float] = None    # by a monotonic clock; None while it lasts

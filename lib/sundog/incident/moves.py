@@ -2,7 +2,7 @@
 
 Every host's chronicle has the decisions, the journal of an owner how it carried them out.
 """
-from typing import Any, Dict, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, Iterable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.core.cause import codes
 from sundog.incident import facts, times
@@ -40,7 +40,7 @@ class Phase(NamedTuple):
     text: str
     begin: float
     end: float
-    steps: Tuple[Step, ...] = ()
+    steps: tuple[Step, ...] = ()
 
     def shifted(self, by_s: float) -> "Phase":
         return Phase(self.kind, self.text, self.begin + by_s, self.end + by_s,
@@ -56,18 +56,18 @@ class Move(NamedTuple):
     source: str
     target: str
     why: str
-    phases: Tuple[Phase, ...]
+    phases: tuple[Phase, ...]
     away_s: Optional[float]
 
     def lasted(self, kind: str) -> Optional[float]:
         found = [phase.took_s for phase in self.phases if phase.kind == kind]
         return sum(found) if found else None
 
-    def plain(self) -> Dict[str, Any]:
+    def plain(self) -> dict[str, Any]:
         """For --json."""
         begin = self.phases[0].begin
 
-        def span(one: Any) -> Dict[str, Any]:
+        def span(one: Any) -> dict[str, Any]:
             return {"text": one.text, "at_s": round(one.begin - begin, 3), "took_s": round(one.took_s, 3)}
         return {"begin": begin, "from": self.source or None, "to": self.target or None, "why": self.why,
                 "away_s": None if self.away_s is None else round(self.away_s, 3),
@@ -99,7 +99,7 @@ def with_steps(move: Move, foreign: Sequence[Entry]) -> Move:
 
 def with_handover(move: Move, foreign: Sequence[Entry]) -> Move:
     """End the stop when the old owner's journal does, if its clock agrees. The rest of that phase is the handover."""
-    phases: List[Phase] = []
+    phases: list[Phase] = []
     for phase in move.phases:
         stopped = [at for one in foreign if one["code"] == "GROUP-STOPPED" and one["node"] == move.source
                    and phase.begin < (at := seconds(one)) < phase.end] if phase.kind == STOPPED and move.target else []
@@ -110,7 +110,7 @@ def with_handover(move: Move, foreign: Sequence[Entry]) -> Move:
     return move._replace(phases=tuple(phases))
 
 
-def with_answers(found: Sequence[Move], entries: Iterable[Entry]) -> List[Move]:
+def with_answers(found: Sequence[Move], entries: Iterable[Entry]) -> list[Move]:
     """End each move with the time until its monitors were answered. `entries`: of its group, from any hosts."""
     answered = list(found)
     for entry in entries:
@@ -128,7 +128,7 @@ def with_answers(found: Sequence[Move], entries: Iterable[Entry]) -> List[Move]:
     return answered
 
 
-def moves(entries: Iterable[Entry], group: str) -> List[Move]:
+def moves(entries: Iterable[Entry], group: str) -> list[Move]:
     """Return the moves since the group was last created, the oldest first. One that is under way is not among them."""
     reader = _Reader()
     stopwatch = times.Stopwatch()
@@ -143,11 +143,11 @@ class _Reader:
     """Each entry ends the phase that is open, and may begin the next."""
 
     def __init__(self) -> None:
-        self.moves: List[Move] = []
-        self._phases: List[Phase] = []
+        self.moves: list[Move] = []
+        self._phases: list[Phase] = []
         self._why = self._source = self._owner = ""
         self._lost_at: Optional[float] = None           # since when it serves nobody
-        self._silent: Dict[str, Tuple[float, float]] = {}       # node -> when it was last heard, and given up
+        self._silent: dict[str, tuple[float, float]] = {}       # node -> when it was last heard, and given up
         self._ill: Optional[Step] = None
         self._failed_at: Optional[float] = None         # the last good result of a health check that fails
         self._starts_on = ""
@@ -295,7 +295,7 @@ def seconds(entry: Entry) -> float:
     return times.seconds(str(entry["time"]))
 
 
-def steps(at: float, entry: Optional[Entry]) -> Tuple[Step, ...]:
+def steps(at: float, entry: Optional[Entry]) -> tuple[Step, ...]:
     """`steps` of an entry: "zpool data" -> so many seconds before the entry it began, and ended."""
     told = (entry or {}).get("steps")
     if not isinstance(told, dict):

@@ -1,18 +1,18 @@
 """How often and how long groups were away, by the cluster's history."""
 import time
 from collections import Counter
-from typing import Any, Dict, Iterable
+from typing import Any, Iterable
 
 from sundog.incident import read
 from sundog.incident.story import OFF, SERVES, Incident, incidents, seconds
 
-Answer = Dict[str, Any]
+Answer = dict[str, Any]
 WINDOWS_S = {"1d": 86400, "30d": 30 * 86400}
 
 
-def summed(found: Iterable[Incident], now: float) -> Dict[str, Answer]:
+def summed(found: Iterable[Incident], now: float) -> dict[str, Answer]:
     """Window -> group -> figures. An outage counts whole in each window that it reaches into. Pure."""
-    sums: Dict[str, Answer] = {window: {} for window in WINDOWS_S}
+    sums: dict[str, Answer] = {window: {} for window in WINDOWS_S}
     for incident in found:
         failovers = Counter() if incident.asked else _changes_of_host(incident)
         for fared in incident.groups:

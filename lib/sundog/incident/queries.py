@@ -2,7 +2,7 @@
 import os
 import time
 from collections import deque
-from typing import Any, Dict, Iterable, List, Mapping, Sequence, Set
+from typing import Any, Iterable, Mapping, Sequence
 
 from sundog.config.fields import quoted
 from sundog.errors import ConfigProblem
@@ -12,7 +12,7 @@ from sundog.incident.model import Incident
 from sundog.incident.moves import DONE, moves, with_answers, with_handover, with_steps
 from sundog.incident.reader import NoJournal
 
-Answer = Dict[str, Any]
+Answer = dict[str, Any]
 #: Of one journal file, a timeline uses the last so many entries about its group.
 _MOST_ENTRIES = 100_000
 
@@ -42,7 +42,7 @@ def _is_hidden(incident: Incident) -> bool:
     return incident.asked and "clock" in incident.entries[0]
 
 
-def _named(wanted: str, every: List[Incident], listed: List[Incident], history: read.History, now: float) -> Incident:
+def _named(wanted: str, every: list[Incident], listed: list[Incident], history: read.History, now: float) -> Incident:
     """An id that the cluster's history has no more may still be in this node's own chronicle."""
     found = ids.find(every, wanted) or ids.find(story.incidents(history.local, now, warnings=True), wanted)
     if found is None:
@@ -52,7 +52,7 @@ def _named(wanted: str, every: List[Incident], listed: List[Incident], history: 
     return found
 
 
-def _of_earlier_ledger(history: read.History, now: float, taken: Set[str]) -> List[Incident]:
+def _of_earlier_ledger(history: read.History, now: float, taken: set[str]) -> list[Incident]:
     """Return the incidents from before the ledger began anew, which has ended those that were open."""
     if not history.earlier:
         return []
@@ -90,7 +90,7 @@ def _about(group: str, found: Iterable[Entry]) -> Sequence[Entry]:
     return list(deque((one for one in found if one["group"] == group or one["code"] == "NODE-DOWN"), _MOST_ENTRIES))
 
 
-def _copied(group: str, path: str, skipped: List[str]) -> Sequence[Entry]:
+def _copied(group: str, path: str, skipped: list[str]) -> Sequence[Entry]:
     """Read a journal that the operator has named. Raises NoJournal."""
     try:
         return _about(group, read.usable(path, skipped))

@@ -1,7 +1,7 @@
 """The cluster's history as the files of a node have it, whether its coordinator runs or not."""
 import os
 import stat
-from typing import Any, Dict, Iterator, List, Optional
+from typing import Any, Iterator, Optional
 
 from sundog.errors import ConfigProblem
 from sundog.incident import cluster_clock, reader, records
@@ -16,16 +16,16 @@ DIRECTORY = "/var/sundog"
 _CLOCK = os.path.join("/var/run/sundog", cluster_clock.FILE)
 
 
-class History(List[Dict[str, Any]]):
+class History(list[dict[str, Any]]):
     """The entries that incidents are made of, the oldest first."""
 
     def __init__(self) -> None:
         super().__init__()
-        self.skipped: List[str] = []                    # what was left out of each damaged file
+        self.skipped: list[str] = []                    # what was left out of each damaged file
         self.is_shared = False                          # False: only this node's view, as earlier releases kept it
         self.now: Optional[Reading] = None
-        self.local: List[Dict[str, Any]] = []           # this node's own view
-        self.earlier: List[Dict[str, Any]] = []         # of that, the part before the present ledger began
+        self.local: list[dict[str, Any]] = []           # this node's own view
+        self.earlier: list[dict[str, Any]] = []         # of that, the part before the present ledger began
 
 
 def entries(folder: str = DIRECTORY) -> History:
@@ -46,13 +46,13 @@ def entries(folder: str = DIRECTORY) -> History:
     return history
 
 
-def chronicle(folder: str, skipped: List[str]) -> List[Dict[str, Any]]:
+def chronicle(folder: str, skipped: list[str]) -> list[dict[str, Any]]:
     """Read this node's own entries. Raises ConfigProblem if they may not be read."""
     path = os.path.join(folder, FILE)
     return [*of_file(path + ".1", skipped), *of_file(path, skipped)]
 
 
-def of_file(path: str, skipped: List[str]) -> Iterator[Dict[str, Any]]:
+def of_file(path: str, skipped: list[str]) -> Iterator[dict[str, Any]]:
     """Yield the entries of one of Sundog's own files, if it exists. Raises ConfigProblem if it may not be read."""
     try:
         if stat.S_ISREG(os.stat(path).st_mode):
@@ -67,7 +67,7 @@ def of_file(path: str, skipped: List[str]) -> Iterator[Dict[str, Any]]:
         skipped.append(f"{path} is skipped: {error.strerror}")
 
 
-def usable(path: str, skipped: List[str]) -> Iterator[Dict[str, Any]]:
+def usable(path: str, skipped: list[str]) -> Iterator[dict[str, Any]]:
     """Yield the entries of a file or pipe, and add to `skipped` what is left out. Raises OSError."""
     damage = reader.Damage()
     invalid = 0

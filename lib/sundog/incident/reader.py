@@ -9,7 +9,7 @@ import os
 import stat
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, BinaryIO, Dict, Iterator, List, Optional, Tuple
+from typing import Any, BinaryIO, Iterator, Optional
 
 from sundog.errors import SundogError
 
@@ -51,13 +51,13 @@ class Damage:
         return "; ".join(said)
 
 
-def stream(path: str, damage: Optional[Damage] = None) -> Iterator[Dict[str, Any]]:
+def stream(path: str, damage: Optional[Damage] = None) -> Iterator[dict[str, Any]]:
     """Yield the entries of a file in its order, and count the other lines in `damage`. Raises OSError."""
     with open(path, "rb") as file:
         yield from _entries(file, Damage() if damage is None else damage)
 
 
-def _entries(file: BinaryIO, damage: Damage) -> Iterator[Dict[str, Any]]:
+def _entries(file: BinaryIO, damage: Damage) -> Iterator[dict[str, Any]]:
     is_stream = not stat.S_ISREG(os.fstat(file.fileno()).st_mode)
     number = total_bytes = skipped_bytes = skipped_lines = 0
     is_continued = False                # the last piece was the start of a line that is too long
@@ -87,7 +87,7 @@ def _entries(file: BinaryIO, damage: Damage) -> Iterator[Dict[str, Any]]:
             damage.cut_off = f"{LONGEST_STREAM >> 20} MiB, the limit for a pipe or a device"
 
 
-def last_lines(path: str, most_bytes: int) -> Tuple[List[bytes], bool]:
+def last_lines(path: str, most_bytes: int) -> tuple[list[bytes], bool]:
     """Return the lines in the last bytes of a file, and whether those are all. Raises OSError."""
     with open(os.open(path, os.O_RDONLY | os.O_NONBLOCK), "rb") as file:
         size = os.fstat(file.fileno()).st_size
@@ -112,7 +112,7 @@ def _integer(number: str) -> int:
 _DECODER = json.JSONDecoder(parse_float=_finite, parse_constant=_finite, parse_int=_integer)
 
 
-def parse(line: bytes) -> Optional[Dict[str, Any]]:
+def parse(line: bytes) -> Optional[dict[str, Any]]:
     """Return the entry on a line, or None. A crash can leave NUL bytes before the next line."""
     if len(line) > LONGEST_LINE + 1:
         return None
@@ -140,7 +140,7 @@ def _is_time(text: str) -> bool:
         return False
 
 
-def _is_too_deep(entry: Dict[str, Any]) -> bool:
+def _is_too_deep(entry: dict[str, Any]) -> bool:
     level: Any = [entry]
     for _ in range(DEEPEST):
         level = [inner for outer in level for inner in (outer.values() if isinstance(outer, dict) else outer)

@@ -20,14 +20,14 @@ Records are ordered by the ledger's version, never by a clock.
 | `seen` | the newest `order` that the writer knew of the node that the entry is about |
 | `planned` | the cluster was stopped, or all its nodes were shutting down |
 """
-from typing import Any, Dict, Iterable, Iterator, List, Mapping, Tuple
+from typing import Any, Iterable, Iterator, Mapping
 
 from sundog.core.cause import codes
 from sundog.incident import facts
 from sundog.incident.times import seconds
 
 Entry = Mapping[str, Any]
-Order = Tuple[Any, ...]
+Order = tuple[Any, ...]
 
 MOST = 10_000
 #: Changes of the ledger, in the order that they have within one version.
@@ -66,7 +66,7 @@ def is_shared(entry: Entry) -> bool:
     return "ledger" in entry and (bool(entry.get("own")) or entry["code"] in _NODE_CODES + _GROUP_CODES)
 
 
-def version(entry: Entry) -> Tuple[int, int]:
+def version(entry: Entry) -> tuple[int, int]:
     return entry.get("generation", 0), entry.get("ledger", 0)
 
 
@@ -96,7 +96,7 @@ def position(record: Entry) -> Order:
     return (*version(record), step, record["group"], _GROUP_CODES.index(code), record["node"])
 
 
-def split(chronicle: List[Dict[str, Any]]) -> Tuple[List[Dict[str, Any]], List[Dict[str, Any]]]:
+def split(chronicle: list[dict[str, Any]]) -> tuple[list[dict[str, Any]], list[dict[str, Any]]]:
     """Split a node's own entries where its present ledger begins: versions start again, or the cluster is another."""
     start = 0
     last_version = (0, 0)
@@ -123,9 +123,9 @@ def from_chronicle(entries: Iterable[Entry]) -> Iterator[Entry]:
             yield entry
 
 
-def merged(entries: Iterable[Entry]) -> List[Dict[str, Any]]:
+def merged(entries: Iterable[Entry]) -> list[dict[str, Any]]:
     """Return the history that these entries make, the oldest record first."""
-    best: Dict[Order, Entry] = {}
+    best: dict[Order, Entry] = {}
     for entry in filter(is_shared, entries):
         name = key(entry)
         if name not in best or rank(entry) < rank(best[name]):
@@ -133,14 +133,14 @@ def merged(entries: Iterable[Entry]) -> List[Dict[str, Any]]:
     return _without_repeats(sorted(best.values(), key=position)[-MOST:])
 
 
-def _without_repeats(records: List[Entry]) -> List[Dict[str, Any]]:
+def _without_repeats(records: list[Entry]) -> list[dict[str, Any]]:
     """Drop what a node has written under a later version because it had missed the one that made the change.
 
     The record that says the same gets that version in `seen_as`: the node may have named an incident after it.
     """
     exact = {(version(one), _subject(one)) for one in records if _is_exact(one) and not one.get("own")}
-    kept: List[Dict[str, Any]] = []
-    latest: Dict[Tuple[str, str], Dict[str, Any]] = {}
+    kept: list[dict[str, Any]] = []
+    latest: dict[tuple[str, str], dict[str, Any]] = {}
     for record in records:
         last = None if record.get("own") else latest.get(_subject(record))
         if last is not None and not _is_exact(record) \
@@ -153,7 +153,7 @@ def _without_repeats(records: List[Entry]) -> List[Dict[str, Any]]:
     return kept
 
 
-def _subject(record: Entry) -> Tuple[str, str]:
+def _subject(record: Entry) -> tuple[str, str]:
     return ("group", record["group"]) if record["group"] else ("node", record["node"])
 
 

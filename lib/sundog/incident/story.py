@@ -8,7 +8,7 @@ An incident is named after the ledger version of its first entry, with the node'
 Instants (`at`) are on the scale of times.Stopwatch.
 """
 from heapq import merge
-from typing import Dict, Iterable, List, Optional, Set, Tuple
+from typing import Iterable, Optional
 
 from sundog.core.cause import codes
 from sundog.incident import facts
@@ -45,7 +45,7 @@ _STATES = {"ASSIGNED": STARTING, "TAKEOVER": STARTING, "MOVE": STOPPING, "STOPPI
            "GROUP-ONLINE": SERVES, "RESOURCE-ILL": ILL, "RESTARTING": ILL, "RESOURCE-WELL": SERVES}
 
 
-def incidents(entries: Iterable[Entry], now: float, warnings: bool = False) -> List[Incident]:
+def incidents(entries: Iterable[Entry], now: float, warnings: bool = False) -> list[Incident]:
     """Return all incidents and planned work, the oldest first.
 
     `now`: seconds since 1970. `warnings`: add an incident for each warning.
@@ -113,12 +113,12 @@ class _Incident:
         self.ended = ""
         self.ended_at = at
         self.active_at = at
-        self.groups: Dict[str, _Group] = {}
-        self.away: Set[str] = set()
-        self.nodes: Dict[str, Lost] = {}
+        self.groups: dict[str, _Group] = {}
+        self.away: set[str] = set()
+        self.nodes: dict[str, Lost] = {}
         self.leaderless = ""
         self.own = bool(entry.get("own"))
-        self.entries: List[Entry] = []
+        self.entries: list[Entry] = []
 
     def counts(self) -> bool:
         """Not the first start of a group, which waits until the nodes have come up."""
@@ -142,20 +142,20 @@ class _Incident:
 
 class _Story:
     def __init__(self) -> None:
-        self.incidents: List[_Incident] = []
+        self.incidents: list[_Incident] = []
         self._place = 0
-        self._names: Dict[str, int] = {}                # how often each id was given
+        self._names: dict[str, int] = {}                # how often each id was given
         self._trouble: Optional[_Incident] = None       # the latest that has changed the ledger
         self._planned: Optional[_Incident] = None
-        self._own: Dict[str, _Incident] = {}            # node -> the latest that it has opened
-        self._of_group: Dict[str, _Incident] = {}       # the latest of each group
-        self._served_at: Dict[str, float] = {}          # when each group began to serve, the last time
-        self._lost: Dict[str, Tuple[_Incident, float]] = {}     # node -> its incident, and when it was last heard
-        self._expected_until: Dict[str, float] = {}     # node -> until when its silence is planned
-        self._shut_down: Set[str] = set()               # groups that have stopped without the ledger's knowledge
-        self._last_words: Dict[str, Tuple[float, Entry]] = {}
+        self._own: dict[str, _Incident] = {}            # node -> the latest that it has opened
+        self._of_group: dict[str, _Incident] = {}       # the latest of each group
+        self._served_at: dict[str, float] = {}          # when each group began to serve, the last time
+        self._lost: dict[str, tuple[_Incident, float]] = {}     # node -> its incident, and when it was last heard
+        self._expected_until: dict[str, float] = {}     # node -> until when its silence is planned
+        self._shut_down: set[str] = set()               # groups that have stopped without the ledger's knowledge
+        self._last_words: dict[str, tuple[float, Entry]] = {}
         self._leaderless: Optional[_Incident] = None    # only in a chronicle of an earlier release
-        self._no_quorum: Optional[Tuple[float, float]] = None   # since when, and when noticed; no version has followed
+        self._no_quorum: Optional[tuple[float, float]] = None   # since when, and when noticed; no version has followed
         self._unled = (_NEVER, _NEVER)                  # from when to when nobody led, the last time
 
     def take(self, place: int, at: float, entry: Entry) -> None:

@@ -1,6 +1,6 @@
 """The times of entries: as UTC text, and on one scale that is right for durations when clocks differ or are set."""
 from datetime import datetime, timezone
-from typing import Any, Dict, Mapping, NamedTuple, Optional
+from typing import Any, Mapping, NamedTuple, Optional
 
 Entry = Mapping[str, Any]
 
@@ -31,7 +31,7 @@ class Stopwatch:
     """
 
     def __init__(self) -> None:
-        self._offsets: Dict[str, float] = {}            # clock -> what turns its readings into our scale
+        self._offsets: dict[str, float] = {}            # clock -> what turns its readings into our scale
         self._last_at: Optional[float] = None
         self._last_wall = 0.0
 

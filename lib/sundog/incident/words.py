@@ -1,6 +1,6 @@
 """What an operator is told of an incident: the answer first, then the cause, and what to do. Pure."""
 from datetime import datetime
-from typing import Any, Callable, Dict, FrozenSet, Iterator, List, Mapping, Optional, Tuple
+from typing import Any, Callable, Iterator, Mapping, Optional
 
 from sundog import fmris
 from sundog.codes import CODES
@@ -36,7 +36,7 @@ _FAILURES = (codes.FAILED, codes.FAILOVER, codes.FINAL_STOP, codes.FINAL_RESET)
 _WORST_FIRST = (NOWHERE, DOWN, WAITS, BLOCKED, ILL, STARTING, STOPPING, SERVES, OFF)
 
 
-def kinds(incident: Incident, followed: bool = False) -> FrozenSet[str]:
+def kinds(incident: Incident, followed: bool = False) -> frozenset[str]:
     """What it is now, for those who want to hear of some only. `followed`: something has been told of it before."""
     if incident.finding:
         return frozenset({WARNING if incident.finding.warning else WELL if incident.ended else AWAY})
@@ -52,7 +52,7 @@ def kinds(incident: Incident, followed: bool = False) -> FrozenSet[str]:
     return frozenset(found)
 
 
-def news(incident: Incident) -> Tuple[Any, ...]:
+def news(incident: Incident) -> tuple[Any, ...]:
     """What tells one state of an incident from the next, without its times."""
     if incident.finding:
         return (bool(incident.ended),)
@@ -77,19 +77,19 @@ def headline(incident: Incident) -> str:
         return f"{incident.by} has no quorum" if incident.leaderless else f"{incident.by} had no quorum"
     parts = [f"{incident.leaderless} hears no leader"] if incident.leaderless else _first_failure(incident)
     for state in () if incident.leaderless else _WORST_FIRST:
-        alike: Dict[str, List[str]] = {}
+        alike: dict[str, list[str]] = {}
         for one in incident.groups:
             if one.state == state:
                 alike.setdefault(_fared(one), []).append(one.group)
         parts += [f"{_listed(names)} {said if len(names) == 1 else _plural(said)}" for said, names in alike.items()]
-    nodes: Dict[str, List[str]] = {}
+    nodes: dict[str, list[str]] = {}
     for lost in sorted(incident.nodes, key=lambda one: bool(one.back)):
         nodes.setdefault(_node_state(lost, incident.asked), []).append(lost.node)
     parts += [f"{_listed(names)} {'is' if len(names) == 1 else 'are'} {state}" for state, names in nodes.items()]
     return "; ".join(parts)
 
 
-def _first_failure(incident: Incident) -> List[str]:
+def _first_failure(incident: Incident) -> list[str]:
     """Name the first monitor or resource that has failed, else a group that has left its node for a failure."""
     places = {one.group: one.node for one in incident.groups}
     for entry in incident.entries:
@@ -147,7 +147,7 @@ def _absence(lost: Lost, planned: bool) -> str:
     return f"{gone}, and is back since {clock(lost.back)}" if lost.back else gone
 
 
-def todo(incident: Incident) -> List[str]:
+def todo(incident: Incident) -> list[str]:
     """What is left to be done, each once."""
     return list(dict.fromkeys(_todo(incident)))
 
@@ -194,7 +194,7 @@ def _remedy(code: str) -> str:
     return CODES[code].remedy.replace("`", "'") if code in CODES and CODES[code].remedy else "see 'sundog status'"
 
 
-def as_json(incident: Incident) -> Dict[str, Any]:
+def as_json(incident: Incident) -> dict[str, Any]:
     """What --json and a webhook tell."""
     return {"id": incident.id, "began": incident.began, "ended": incident.ended or None, "changed": incident.changed,
             "asked": incident.asked, "headline": headline(incident), "severity": severity(incident),
@@ -241,7 +241,7 @@ def length(away_s: float) -> str:
     return f"{whole // 60} min" if whole < 7200 else f"{whole // 3600} h {whole % 3600 // 60} min"
 
 
-def _listed(names: List[str]) -> str:
+def _listed(names: list[str]) -> str:
     more = len(names) - _NAMED
     return ", ".join(names) if more <= 1 else f"{', '.join(names[:_NAMED])} and {more} more"
 

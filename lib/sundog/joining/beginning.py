@@ -1,7 +1,6 @@
 """Begin a cluster on this host: make its key, and a cluster.yaml of what was found. All is written, or nothing."""
 import base64
 import secrets
-from typing import Tuple
 
 from sundog.config.load import Reading, examine
 from sundog.config.problems import ConfigError
@@ -13,7 +12,7 @@ from sundog.link.key import KEY_BYTES, load_key
 from sundog.resource import parameters
 
 
-def begin(draft: Draft, places: Places) -> Tuple[Reading, bool]:
+def begin(draft: Draft, places: Places) -> tuple[Reading, bool]:
     """What there is to say of the file, and whether the key is new. Raises ConfigError, SundogError."""
     text = draft.text()
     reading = examine(text, name=places.file, types=parameters(), fetch=_nothing)
@@ -28,7 +27,7 @@ def begin(draft: Draft, places: Places) -> Tuple[Reading, bool]:
     return reading, new
 
 
-def _key(draft: Draft) -> Tuple[bytes, bool]:
+def _key(draft: Draft) -> tuple[bytes, bool]:
     """That which is there, as somebody may have made it for this cluster; else a new one."""
     try:
         with open(draft.key_file, "rb") as file:

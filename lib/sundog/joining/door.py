@@ -7,7 +7,7 @@ import socket
 import threading
 import time
 from collections import Counter
-from typing import Any, Callable, List, Sequence, Tuple, Union
+from typing import Any, Callable, Sequence, Union
 
 from sundog.errors import SundogError
 from sundog.joining import proof
@@ -36,11 +36,11 @@ class Door:
         self.tell = tell
         self.salt = proof.fresh()
         self.key = proof.stretched(code, self.salt)
-        self._listening: List[socket.socket] = []
+        self._listening: list[socket.socket] = []
         self._unproven: "Counter[str]" = Counter()
         self._lock = threading.Lock()
 
-    def open(self, addresses: Sequence[str], port: int) -> List[Tuple[str, int]]:
+    def open(self, addresses: Sequence[str], port: int) -> list[tuple[str, int]]:
         """Listen on those of the addresses that this host has; which they are. Raises SundogError when it has none."""
         trouble = "it has no address in the cluster"
         for address in addresses:

@@ -1,6 +1,6 @@
 """The first cluster.yaml of a cluster of one host, with comments that say what comes next."""
 from dataclasses import dataclass
-from typing import Sequence, Tuple
+from typing import Sequence
 
 from sundog.joining.here import Seat
 
@@ -12,10 +12,10 @@ class Draft:
     """What `sundog init` has found and been told."""
     cluster: str
     node: str
-    seats: Tuple[Seat, ...]
+    seats: tuple[Seat, ...]
     key_file: str = KEY_FILE
     vote_disk: str = ""                 # "": none yet
-    candidates: Tuple[str, ...] = ()    # for one
+    candidates: tuple[str, ...] = ()    # for one
     controller: str = ""                # the address of the host's BMC
 
     def text(self) -> str:

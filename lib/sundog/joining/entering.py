@@ -1,7 +1,7 @@
 """What a host that joins says to one that invites. Nothing is written before a person agrees."""
 import time
 from dataclasses import dataclass, replace
-from typing import Any, Callable, Dict, Tuple
+from typing import Any, Callable
 
 from sundog.config.load import parse
 from sundog.config.model import Cluster
@@ -26,9 +26,9 @@ class NotJoined(SundogError):
 class Offer:
     """What this host would join, and as what."""
     cluster: str
-    nodes: Tuple[str, ...]
+    nodes: tuple[str, ...]
     node: str
-    addresses: Tuple[str, ...]
+    addresses: tuple[str, ...]
 
 
 def enter(line: Line, guest: Guest, places: Places, agrees: Callable[[Offer], bool],
@@ -76,12 +76,12 @@ def enter(line: Line, guest: Guest, places: Places, agrees: Callable[[Offer], bo
     return cluster
 
 
-def _agreed(answer: Dict[str, Any]) -> Dict[str, Any]:
+def _agreed(answer: dict[str, Any]) -> dict[str, Any]:
     if answer.get("ok") is not True:
         raise NotJoined(told(answer, "error") or "the other host gave no reason", told(answer, "remedy"))
     return answer
 
 
-def _names(answer: Dict[str, Any], key: str) -> Tuple[str, ...]:
+def _names(answer: dict[str, Any], key: str) -> tuple[str, ...]:
     found = answer.get(key)
     return tuple(told({"": one}, "") for one in found) if isinstance(found, list) else ()

@@ -1,5 +1,5 @@
 """What a host that joins needs before its coordinator starts: the secrets, and the pools that a restore holds back."""
-from typing import Any, Dict
+from typing import Any
 
 from sundog.errors import SundogError
 from sundog.joining.places import Places
@@ -7,12 +7,12 @@ from sundog.resource.parts import restored
 from sundog.secret.store import SecretStore, parse_updates
 
 
-def gather(places: Places) -> Dict[str, Any]:
+def gather(places: Places) -> dict[str, Any]:
     """Raises SundogError."""
     return {"secrets": SecretStore(places.etc, places.var).updates(), "restored": restored.pending()}
 
 
-def store(given: Dict[str, Any], places: Places) -> None:
+def store(given: dict[str, Any], places: Places) -> None:
     """A host of an earlier version sends neither. Raises SundogError."""
     SecretStore(places.etc, places.var).apply(parse_updates(given.get("secrets", {})))
     try:

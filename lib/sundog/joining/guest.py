@@ -1,7 +1,7 @@
 """Who wants to join, and whether it can: pure. A host says its own; the host that invites judges it."""
 import ipaddress
 from dataclasses import dataclass
-from typing import Any, Collection, Dict, Mapping, Optional, Sequence, Set, Tuple
+from typing import Any, Collection, Mapping, Optional, Sequence
 
 from sundog.config.fields import Address, BadValue, Name
 from sundog.config.model import Cluster, LanLink, WitnessHolder
@@ -19,12 +19,12 @@ class NotAdmitted(SundogError):
 @dataclass(frozen=True)
 class Guest:
     name: str
-    addresses: Tuple[str, ...]          # without prefix
+    addresses: tuple[str, ...]          # without prefix
     hostid: str
     clock: float                        # seconds since 1970, when it was said
     controller: str = ""                # the address of its BMC
 
-    def plain(self) -> Dict[str, Any]:
+    def plain(self) -> dict[str, Any]:
         return {"name": self.name, "addresses": list(self.addresses), "hostid": self.hostid, "clock": self.clock,
                 "controller": self.controller}
 
@@ -63,7 +63,7 @@ def must_agree(guest: Guest, now: float) -> None:
                           "this cluster's", "have both hosts set theirs by NTP: svcadm enable network/ntp")
 
 
-def seats(guest: Guest, cluster: Cluster, living: Living) -> Tuple[str, ...]:
+def seats(guest: Guest, cluster: Cluster, living: Living) -> tuple[str, ...]:
     """The addresses that the guest has as a node, one in each network; () when it is the node that it is called.
 
     Such a host stands in cluster.yaml, and only lacks the files. Raises NotAdmitted.
@@ -97,7 +97,7 @@ def _hostid(guest: Guest, living: Living) -> None:
                           "is one a copy of the other? give one of them another hostid")
 
 
-def _places(guest: Guest, cluster: Cluster) -> Tuple[str, ...]:
+def _places(guest: Guest, cluster: Cluster) -> tuple[str, ...]:
     found = []
     links = [link.network for link in cluster.links.values() if isinstance(link, LanLink)]
     for network in map(ipaddress.ip_network, (*links, *cluster.networks.values())):
@@ -133,6 +133,6 @@ def _owner(address: str, cluster: Cluster) -> Optional[str]:
     return None
 
 
-def _same(addresses: Sequence[str]) -> Set[str]:
+def _same(addresses: Sequence[str]) -> set[str]:
     """As ipaddress writes them."""
     return {str(ipaddress.ip_address(one)) for one in addresses if one}

@@ -4,7 +4,7 @@ import ipaddress
 import os
 import re
 import threading
-from typing import Dict, List, NamedTuple, Tuple
+from typing import NamedTuple
 
 from sundog.config.fields import BadValue, Name
 from sundog.errors import SundogError
@@ -42,13 +42,13 @@ def own_name() -> str:
                           "give it another one: svccfg -s system/identity:node, or hostname(1)") from None
 
 
-def seats(run: Run) -> List[Seat]:
+def seats(run: Run) -> list[Seat]:
     """Of each interface the address by which other hosts reach it, IPv4 first, each in a network of its own.
 
     Raises SundogError where another machine uses one of them as well.
     """
     under = ipadm.groups(run)
-    found: Dict[str, Seat] = {}
+    found: dict[str, Seat] = {}
     for one in sorted(ipadm.addresses(run), key=lambda one: ":" in one.address):
         if one.kind not in ("static", "dhcp") or one.interface in under or "->" in one.cidr or "/" not in one.cidr:
             continue
@@ -64,7 +64,7 @@ def seats(run: Run) -> List[Seat]:
     return sorted(found.values(), key=lambda seat: seat.interface)
 
 
-def addresses(run: Run) -> Tuple[str, ...]:
+def addresses(run: Run) -> tuple[str, ...]:
     """All by which other hosts may reach this one."""
     first = [seat.address for seat in seats(run)]
     rest = [one.address for one in ipadm.addresses(run) if one.state == "ok" and one.kind in ("static", "dhcp")
@@ -73,12 +73,12 @@ def addresses(run: Run) -> Tuple[str, ...]:
     return tuple(dict.fromkeys(first + rest))
 
 
-def vote_candidates() -> List[str]:
+def vote_candidates() -> list[str]:
     """Blank slices of disks without a pool: any may be shared, and hold votes. What hangs is left out."""
-    found: List[str] = []
+    found: list[str] = []
 
     def look() -> None:
-        disks: Dict[str, List[str]] = {}
+        disks: dict[str, list[str]] = {}
         for path in sorted(glob.glob(f"{RAW_DISKS}/*")):
             parts = _SLICE.fullmatch(os.path.basename(path))
             if parts and parts[2] not in _NO_SLICES:
@@ -92,7 +92,7 @@ def vote_candidates() -> List[str]:
     return found[:_MOST_CANDIDATES]
 
 
-def _blank(slices: List[str]) -> List[str]:
+def _blank(slices: list[str]) -> list[str]:
     """Those that hold nothing and have room; none where one of them has a pool."""
     blank = []
     for path in slices:

@@ -1,7 +1,7 @@
 """The cluster of a host that invites: what it is now, and what it becomes by one node more."""
 import os
 from pathlib import Path
-from typing import Sequence, Tuple
+from typing import Sequence
 
 from sundog.config.edit import with_node
 from sundog.config.install import install, named
@@ -44,7 +44,7 @@ class Home:
         return Living({name for name, node in nodes.items() if node["state"] == "up"},
                       {**{name: node.get("hostid", "") for name, node in nodes.items()}, status["node"]: hostid})
 
-    def with_guests(self, guests: Sequence[Guest]) -> Tuple[Cluster, Cluster]:
+    def with_guests(self, guests: Sequence[Guest]) -> tuple[Cluster, Cluster]:
         """The cluster before, and with the guests; the same where they are its nodes already. Raises NotAdmitted."""
         old = new = self.cluster()
         living = self.living()
@@ -58,7 +58,7 @@ class Home:
                               f"of {guests[-1].name}", "start it there, and on the others")
         return old, new
 
-    def _with(self, cluster: Cluster, guest: Guest, found: Tuple[str, ...]) -> Cluster:
+    def _with(self, cluster: Cluster, guest: Guest, found: tuple[str, ...]) -> Cluster:
         addresses = ", ".join(f'"{one}"' if ":" in one else one for one in found)
         text = with_node(cluster.source, guest.name, f"{{addresses: [{addresses}]}}", remark(guest.controller))
         if size_of(text) > MAX_FILE_BYTES:

@@ -7,7 +7,7 @@ import select
 import socket
 import ssl
 import time
-from typing import Any, Dict
+from typing import Any
 
 from sundog.config.limits import MAX_MESSAGE_BYTES
 from sundog.errors import SundogError
@@ -18,7 +18,7 @@ SHORT = 4096                            # bytes of a line from somebody who has 
 LONG = MAX_MESSAGE_BYTES                # of one that may hold a configuration
 _SENT_WITHIN_S = 30.0
 
-Words = Dict[str, Any]
+Words = dict[str, Any]
 
 
 class LineLost(SundogError):

@@ -1,7 +1,7 @@
 """Hosts that join by one code do so together: each waits until all have come as far, and all go on, or none."""
 import threading
 import time
-from typing import Callable, Dict, Optional
+from typing import Callable, Optional
 
 from sundog.errors import SundogError
 
@@ -24,7 +24,7 @@ class Meeting:
         self._changed = threading.Condition()
         self._here = 0
         self._round = 0
-        self._ends: Dict[int, Optional[SundogError]] = {}
+        self._ends: dict[int, Optional[SundogError]] = {}
 
     @property
     def missing(self) -> int:

@@ -1,7 +1,7 @@
 """Where a host keeps what makes it a node, and what speaks against making it one of another cluster."""
 import os
 from dataclasses import dataclass
-from typing import Any, Dict, Optional, Protocol, Tuple
+from typing import Any, Optional, Protocol
 
 from sundog.config.install import DIRECTORY, FILE
 from sundog.config.load import examine_file
@@ -12,12 +12,12 @@ from sundog.errors import SundogError
 class Coordinator(Protocol):
     """This host's coordinator, as in control/client.py. Each method raises SundogError if it does not answer."""
 
-    def running(self) -> Optional[Dict[str, Any]]:
+    def running(self) -> Optional[dict[str, Any]]:
         """Its status; None: none runs."""
 
-    def quorum(self) -> Dict[str, Any]: ...
+    def quorum(self) -> dict[str, Any]: ...
 
-    def apply(self, source: str, files: Dict[str, str]) -> Tuple[str, int]: ...
+    def apply(self, source: str, files: dict[str, str]) -> tuple[str, int]: ...
 
 
 class InCluster(SundogError):

@@ -4,7 +4,7 @@ Nothing changes before all guests have the files beside their places and say so.
 """
 import threading
 import time
-from typing import Callable, List
+from typing import Callable
 
 from sundog.errors import SundogError
 from sundog.joining import extras
@@ -27,10 +27,10 @@ class Reception:
         self.home = home
         self.tell = tell
         self.hosts = hosts
-        self.joined: List[Guest] = []
+        self.joined: list[Guest] = []
         self.over = threading.Event()
         self._talking = threading.BoundedSemaphore(hosts)
-        self._coming: List[Guest] = []
+        self._coming: list[Guest] = []
         self._lock = threading.Lock()
         self._agreed, self._kept = Meeting(hosts, self._decide), Meeting(hosts, self._apply)
         self._said = ""

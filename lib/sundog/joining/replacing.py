@@ -1,5 +1,5 @@
 """The cluster of a host that invites a reinstalled host to take the place of a node."""
-from typing import Callable, Optional, Sequence, Tuple
+from typing import Callable, Optional, Sequence
 
 from sundog.config.model import Cluster
 from sundog.errors import SundogError
@@ -19,7 +19,7 @@ class ReplacingHome(Home):
         self._revoke = revoke
         self.version: Optional[int] = None
 
-    def with_guests(self, guests: Sequence[Guest]) -> Tuple[Cluster, Cluster]:
+    def with_guests(self, guests: Sequence[Guest]) -> tuple[Cluster, Cluster]:
         cluster = self.cluster()
         if self.node not in cluster.nodes:
             raise NotAdmitted(f"{self.node} has been removed from the cluster meanwhile", "'sundog invite' adds it")

@@ -9,7 +9,7 @@ import os
 import re
 import sys
 from functools import lru_cache
-from typing import Dict, List, Mapping, Pattern, Tuple
+from typing import Mapping, Pattern
 
 ENGLISH = "en"
 #: Each language by its own name.
@@ -37,7 +37,7 @@ def catalogue(code: str) -> Mapping[str, str]:
     """English -> the language; empty for English."""
     import json
     from pathlib import Path
-    found: Dict[str, str] = {}
+    found: dict[str, str] = {}
     for path in sorted(Path(__file__).with_name(code).glob("*.json")):
         found.update(json.loads(path.read_text(encoding="utf-8")))
     # Advice is Markdown in the table of codes, and has plain quotes where it is printed.
@@ -71,7 +71,7 @@ def _clause(text: str, code: str) -> str:
 
 
 @lru_cache(maxsize=None)
-def _templates(code: str) -> List[Tuple[str, str]]:
+def _templates(code: str) -> list[tuple[str, str]]:
     """Keys with places, the most specific first, each behind its longest literal part."""
     keys = sorted((key for key in catalogue(code) if "{" in key), key=lambda key: -len(re.sub(_PLACE, "", key)))
     return [(max(re.split(_PLACE, key)[::2], key=len), key) for key in keys]

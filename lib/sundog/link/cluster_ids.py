@@ -1,5 +1,4 @@
 """Which cluster id a frame bears: hosts with two values of L must not hear each other, unless the ledger has L."""
-from typing import Set
 
 from sundog.config.model import Cluster
 from sundog.link.frame import cluster_id
@@ -13,7 +12,7 @@ class ClusterIds:
         self._any = cluster_id(f"{cluster.name}, any L")
         # Answers have an id of their own, or two nodes would keep each other on the first one for ever.
         self._answer = cluster_id(f"{cluster.name}, answer")
-        self._answered: Set[str] = set()
+        self._answered: set[str] = set()
         self.follow(cluster)
 
     def follow(self, cluster: Cluster) -> None:

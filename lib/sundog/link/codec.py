@@ -14,7 +14,7 @@ import typing
 import zlib
 from dataclasses import MISSING, fields, is_dataclass
 from functools import lru_cache
-from typing import Any, Callable, Dict, Mapping, Optional, Sequence, Tuple
+from typing import Any, Callable, Mapping, Optional, Sequence
 
 from sundog.core.ledger import formats, frames
 from sundog.core.ledger.ledger import Failure, GroupEntry, Ledger
@@ -37,7 +37,7 @@ _ENTRIES = 2048                         # of groups, remembered: from one ledger
 _PLAIN = b"j"
 _PACKED = b"z"
 _WITH_CAUSES = (GroupEntry, Failure, frames.GroupReport)
-_BODIES: Dict[str, type] = {kind.__name__: kind for kind in typing.get_args(frames.Body)}
+_BODIES: dict[str, type] = {kind.__name__: kind for kind in typing.get_args(frames.Body)}
 
 
 class FrameError(SundogError):
@@ -70,7 +70,7 @@ class BodyPacker:
     """Packs a body with a ledger once, though it goes to every node in turn: with 500 groups each time costs 10 ms."""
 
     def __init__(self) -> None:
-        self._last: Tuple[Optional[frames.Body], bytes] = (None, b"")
+        self._last: tuple[Optional[frames.Body], bytes] = (None, b"")
 
     def pack(self, body: frames.Body) -> bytes:
         if not isinstance(body, frames.LedgerIs) and not (isinstance(body, frames.Write) and body.block.ledger):
@@ -148,7 +148,7 @@ def _form(kind: Any) -> Callable[[Any], Any]:
 
 def _remembering(form: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """One frozen ledger is stored, sent, and written to vote disks at every beat. Threads share the memory."""
-    recent: Tuple[Tuple[Any, Any], ...] = ()
+    recent: tuple[tuple[Any, Any], ...] = ()
 
     def plain(value: Any) -> Any:
         nonlocal recent
@@ -162,7 +162,7 @@ def _remembering(form: Callable[[Any], Any]) -> Callable[[Any], Any]:
 
 def _once_for_each(key_of: Callable[[Any], Any], convert: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """Values with one key share one result. Each value is kept, so that no other gets its id."""
-    known: Dict[Any, Tuple[Any, Any]] = {}
+    known: dict[Any, tuple[Any, Any]] = {}
 
     def converted(value: Any) -> Any:
         key = key_of(value)
@@ -183,7 +183,7 @@ def _spelled(plain: Any) -> str:
         raise garbage("nested too deeply") from None
 
 
-def _grown(read: Callable[[Any], Tuple[Any, ...]], defaults: Mapping[str, Any]) -> Callable[[Any], Any]:
+def _grown(read: Callable[[Any], tuple[Any, ...]], defaults: Mapping[str, Any]) -> Callable[[Any], Any]:
     """Without the last of the added fields, as long as they hold their defaults."""
     last = tuple(defaults.values())[::-1]
 
@@ -286,18 +286,18 @@ def _optional(inner: Decode) -> Decode:
 
 
 def _sequence(item: Decode) -> Decode:
-    def decode(plain: Any) -> Tuple[Any, ...]:
+    def decode(plain: Any) -> tuple[Any, ...]:
         if type(plain) is not list:
             raise garbage("list expected")
         return tuple(map(item, plain))
     return decode
 
 
-def _fixed(items: Tuple[Decode, ...], least: Optional[int] = None) -> Decode:
+def _fixed(items: tuple[Decode, ...], least: Optional[int] = None) -> Decode:
     """`least`: how many there are at least; None: all of them."""
     fewest = len(items) if least is None else least
 
-    def decode(plain: Any) -> Tuple[Any, ...]:
+    def decode(plain: Any) -> tuple[Any, ...]:
         if type(plain) is not list or not fewest <= len(plain) <= len(items):
             raise garbage(f"list of {len(items)} expected")
         return tuple([item(one) for item, one in zip(items, plain)])
@@ -305,7 +305,7 @@ def _fixed(items: Tuple[Decode, ...], least: Optional[int] = None) -> Decode:
 
 
 def _mapping(item: Decode) -> Decode:
-    def decode(plain: Any) -> Dict[str, Any]:
+    def decode(plain: Any) -> dict[str, Any]:
         if type(plain) is not dict:
             raise garbage("mapping expected")
         return {key: item(one) for key, one in plain.items()}
@@ -313,7 +313,7 @@ def _mapping(item: Decode) -> Decode:
 
 
 @lru_cache(maxsize=None)
-def _parts(kind: Any) -> Tuple[Tuple[Decode, ...], int]:
+def _parts(kind: Any) -> tuple[tuple[Decode, ...], int]:
     """One for each field of the dataclass, and how many of them are there in any format."""
     hints = typing.get_type_hints(kind)
     parts = []

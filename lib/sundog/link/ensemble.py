@@ -10,7 +10,7 @@ import socket
 import ssl
 import threading
 import time
-from typing import Any, List, Optional, Tuple
+from typing import Any, Optional
 
 from sundog.config.model import ZooKeeperHolder
 from sundog.errors import ConfigProblem
@@ -24,7 +24,7 @@ _SESSION_S = 4.0
 _REST_S = 0.25
 
 
-def login_of(holder: ZooKeeperHolder) -> List[Tuple[str, str]]:
+def login_of(holder: ZooKeeperHolder) -> list[tuple[str, str]]:
     """What a session says first. Raises ConfigProblem."""
     return [(SCHEME, f"{holder.user}:{password_of(holder.password_file)}")] if holder.user else []
 

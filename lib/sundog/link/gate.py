@@ -6,7 +6,7 @@ sequence number counts once per link.
 Two hosts that use the same name have two runs side by side: both are heard, so that the core can refuse one of them.
 """
 from dataclasses import dataclass, field
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any, Optional
 
 from sundog.link.codec import FrameError
 from sundog.link.frame import Frame
@@ -28,9 +28,9 @@ class Run:
     incarnation: int
     session: bytes
     heard_at: float
-    sources: Dict[str, Any] = field(default_factory=dict)           # link -> address it was heard from
+    sources: dict[str, Any] = field(default_factory=dict)           # link -> address it was heard from
     top: int = 0
-    seen: Dict[int, Tuple[str, ...]] = field(default_factory=dict)  # sequence number -> links it came over
+    seen: dict[int, tuple[str, ...]] = field(default_factory=dict)  # sequence number -> links it came over
     parts: Parts = field(default_factory=Parts)
 
     def first_seen(self, seq: int, link: str) -> bool:
@@ -50,7 +50,7 @@ class Gate:
 
     def __init__(self, session: bytes) -> None:
         self.session = session
-        self.runs: Dict[str, List[Run]] = {}
+        self.runs: dict[str, list[Run]] = {}
 
     def admit(self, now: float, link: str, source: Any, frame: Frame) -> str:
         """What to do with an authentic frame.
@@ -100,6 +100,6 @@ class Gate:
             return run is newest or not (moved or run.boot_id == newest.boot_id or now - run.heard_at > _FORGET_S)
         self.runs[sender] = [run for run in self.runs[sender] if stays(run)][-_MOST_RUNS:]
 
-    def known(self, name: str, boot_id: Optional[str] = None) -> List[Run]:
+    def known(self, name: str, boot_id: Optional[str] = None) -> list[Run]:
         """The live runs of `name`, or only the one of a certain boot."""
         return [run for run in self.runs.get(name, ()) if boot_id is None or run.boot_id == boot_id]

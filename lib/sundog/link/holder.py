@@ -1,5 +1,5 @@
 """What every passive holder offers, and how it fails. Blocking: each is called from a thread of its own."""
-from typing import Optional, Tuple
+from typing import Optional
 
 from sundog.core.ledger.frames import Block
 from sundog.errors import SundogError
@@ -18,7 +18,7 @@ class Passive:
 
     life = ""
 
-    def exchange(self, block: Optional[Block]) -> Tuple[Block, ...]:
+    def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
         """Write `block` durably into our place, then read everybody's newest; None: only read.
 
         Raises SundogError: HolderFailed, HolderRefused or the holder's own kind. A failure is never taken for success.

@@ -5,7 +5,6 @@ import contextlib
 import hmac
 import os
 import stat
-from typing import Tuple
 
 from sundog.errors import ConfigProblem
 from sundog.secret.values import name_of_path
@@ -16,10 +15,10 @@ _LARGEST = 4096
 
 class Key(bytes):
     """The cluster's key. While it is being changed `also` has the other one, which is accepted and not used."""
-    also: Tuple[bytes, ...] = ()
+    also: tuple[bytes, ...] = ()
 
 
-def accepted(key: bytes) -> Tuple[bytes, ...]:
+def accepted(key: bytes) -> tuple[bytes, ...]:
     """All keys that count, the own one first."""
     return (bytes(key), *getattr(key, "also", ()))
 

@@ -9,7 +9,7 @@ import os
 import socket
 import sys
 from collections import Counter
-from typing import Any, Callable, Dict, Iterator, Mapping, Optional, Set, Tuple
+from typing import Any, Callable, Iterator, Mapping, Optional
 
 from sundog.config.model import Cluster, NodeSpec, SerialLink
 from sundog.config.sections import paths
@@ -50,7 +50,7 @@ class Lan:
     lines.
     """
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, cluster: Cluster, name: str, boot: Tuple[str, int], key: bytes,
+    def __init__(self, loop: asyncio.AbstractEventLoop, cluster: Cluster, name: str, boot: tuple[str, int], key: bytes,
                  deliver: Deliver, tell: Tell) -> None:
         self.loop = loop
         self.cluster = cluster
@@ -67,16 +67,16 @@ class Lan:
         self.dropped: Counter[str] = Counter()
         self.unsent: Counter[str] = Counter()
         self._seq = 0
-        self._sockets: Dict[str, socket.socket] = {}
-        self._retries: Dict[str, asyncio.TimerHandle] = {}
-        self._told: Dict[str, str] = {}
+        self._sockets: dict[str, socket.socket] = {}
+        self._retries: dict[str, asyncio.TimerHandle] = {}
+        self._told: dict[str, str] = {}
         self._packer = BodyPacker()
         self._pace = Pace(cluster.timing.beat_s)
         self._polling: Optional[asyncio.TimerHandle] = None
-        self._strangers: Set[str] = set()               # addresses that were told of
-        self._copies: Dict[bytes, Frame] = {}           # authentic datagrams that came lately
-        self._lines: Dict[str, SerialLine] = {}
-        self._peers: Dict[str, Dict[str, Any]] = {}
+        self._strangers: set[str] = set()               # addresses that were told of
+        self._copies: dict[bytes, Frame] = {}           # authentic datagrams that came lately
+        self._lines: dict[str, SerialLine] = {}
+        self._peers: dict[str, dict[str, Any]] = {}
         self._find()
 
     def _find(self) -> None:
@@ -109,7 +109,7 @@ class Lan:
                     run.sources.pop(link, None)
                 self.greet(link, peer)
 
-    def _reseat(self, old: Mapping[str, Tuple[str, int]], new: Mapping[str, Tuple[str, int]]) -> None:
+    def _reseat(self, old: Mapping[str, tuple[str, int]], new: Mapping[str, tuple[str, int]]) -> None:
         for link, _ in old.items() - new.items():
             self._told.pop(link, None)
             if link in self._retries:
@@ -128,7 +128,7 @@ class Lan:
         return SerialLine(self.loop, link.name, device, link.speed, deliver, lambda: self.greet(link.name), self.tell,
                           self.unsent)
 
-    def _paths(self, peer: NodeSpec) -> Iterator[Tuple[str, Any]]:
+    def _paths(self, peer: NodeSpec) -> Iterator[tuple[str, Any]]:
         """Each link to `peer`, and where to send on it: an address, or the device of a line."""
         seats = paths.seats(self.cluster, peer.name)
         for name in paths.shared(self.cluster, self.name, peer.name):
@@ -157,7 +157,7 @@ class Lan:
         for line in self._lines.values():
             line.close()
 
-    def _bind(self, link: str, seat: Tuple[str, int]) -> None:
+    def _bind(self, link: str, seat: tuple[str, int]) -> None:
         self._retries.pop(link, None)
         address, port = seat
         family = socket.AF_INET6 if ":" in address else socket.AF_INET

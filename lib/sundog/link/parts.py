@@ -4,7 +4,7 @@ The sequence numbers of these frames follow each other, so a part that says whic
 They may come in any order and over any links: the gate lets each of them in once.
 """
 import struct
-from typing import Dict, Sequence
+from typing import Sequence
 
 from sundog.errors import SundogError
 from sundog.link.codec import ROOM, garbage
@@ -37,7 +37,7 @@ class Parts:
     """Those of one run of a sender that wait for others."""
 
     def __init__(self) -> None:
-        self.waiting: Dict[int, bytes] = {}             # by sequence number
+        self.waiting: dict[int, bytes] = {}             # by sequence number
 
     def join(self, seq: int, part: bytes) -> bytes:
         """The body that this part makes whole; empty while others are missing. Raises FrameError."""

@@ -14,7 +14,7 @@ import termios
 import zlib
 from collections import Counter
 from dataclasses import dataclass, field
-from typing import Callable, Dict, List, Optional, Tuple
+from typing import Callable, Optional
 
 from sundog.link import port
 
@@ -53,7 +53,7 @@ def plain(packet: bytes) -> Optional[bytes]:
     return None if escaped else bytes(out)
 
 
-def pieces(number: int, datagram: bytes) -> List[bytes]:
+def pieces(number: int, datagram: bytes) -> list[bytes]:
     """The datagram as stuffed packets, in order."""
     cut = [datagram[at:at + PIECE] for at in range(0, len(datagram), PIECE)] or [b""]
     packets = []
@@ -66,7 +66,7 @@ def pieces(number: int, datagram: bytes) -> List[bytes]:
 @dataclass
 class Partial:
     count: int
-    parts: Dict[int, bytes] = field(default_factory=dict)
+    parts: dict[int, bytes] = field(default_factory=dict)
 
 
 class Receiver:
@@ -75,14 +75,14 @@ class Receiver:
     def __init__(self) -> None:
         self.damaged = 0
         self._rest = bytearray()
-        self._partial: Dict[int, Partial] = {}
+        self._partial: dict[int, Partial] = {}
 
     def begin(self) -> None:
         """The line was opened anew: what came before is no beginning of what comes now."""
         self._rest.clear()
         self._partial.clear()
 
-    def feed(self, data: bytes) -> List[bytes]:
+    def feed(self, data: bytes) -> list[bytes]:
         """The datagrams that are whole now."""
         whole = []
         self._rest += data
@@ -123,8 +123,8 @@ class Outbox:
     """What waits for the line: the newest message of each kind, short ones first, then the pieces of a long one."""
 
     def __init__(self) -> None:
-        self._waiting: Dict[str, Tuple[bytes, ...]] = {}
-        self._long: List[bytes] = []                    # the pieces that are left of the long one under way
+        self._waiting: dict[str, tuple[bytes, ...]] = {}
+        self._long: list[bytes] = []                    # the pieces that are left of the long one under way
         self._number = 0
 
     def put(self, kind: str, *datagrams: bytes) -> bool:

@@ -5,7 +5,7 @@ Blocking, with a deadline for each exchange: runs in a thread of its own.
 import hmac
 import socket
 import time
-from typing import Optional, Tuple
+from typing import Optional
 
 from sundog.core.ledger.frames import Block
 from sundog.errors import SundogError
@@ -48,7 +48,7 @@ class Witness(Passive):
         self._again_at = float("-inf")
         self._trouble: SundogError = HolderFailed(self.where)
 
-    def exchange(self, block: Optional[Block]) -> Tuple[Block, ...]:
+    def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
         return self._exchange(block, 0)
 
     def clear(self) -> None:
@@ -63,7 +63,7 @@ class Witness(Passive):
                                 f"if no cluster uses it, stop the witness, remove the folder of {self.cluster} in its "
                                 "directory, and start it again")
 
-    def _exchange(self, block: Optional[Block], flag: int) -> Tuple[Block, ...]:
+    def _exchange(self, block: Optional[Block], flag: int) -> tuple[Block, ...]:
         now = time.monotonic()
         if self._sock is None and now < self._again_at:
             raise type(self._trouble)(self._trouble.what, self._trouble.remedy)
@@ -94,7 +94,7 @@ class Witness(Passive):
 
     # ---- the answer
 
-    def _take(self, kept: witness_messages.Kept) -> Tuple[Block, ...]:
+    def _take(self, kept: witness_messages.Kept) -> tuple[Block, ...]:
         if kept.life == self.life and kept.number < self._reached:
             raise HolderRefused(f"{self.where} has gone back: it has write {kept.number}, and had {self._reached}",
                                 f"an older copy of its files was put back: stop the witness, remove the folder of "

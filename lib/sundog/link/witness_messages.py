@@ -6,7 +6,7 @@ share a witness that knows neither.
 """
 import struct
 from dataclasses import dataclass
-from typing import Mapping, Optional, Tuple
+from typing import Mapping, Optional
 
 from sundog.link.tcp.proof import NotProven
 
@@ -31,7 +31,7 @@ def request(reached: int, block: Optional[bytes]) -> bytes:
     return _REQUEST.pack(reached, block is not None) + (block or b"")
 
 
-def requested(text: bytes) -> Tuple[int, Optional[bytes]]:
+def requested(text: bytes) -> tuple[int, Optional[bytes]]:
     """(number, block) of a request. Raises NotProven."""
     if len(text) < _REQUEST.size:
         raise NotProven("a request that is too short")

@@ -11,7 +11,7 @@ import hmac
 import json
 import time
 from dataclasses import dataclass, replace
-from typing import Any, Dict, Optional, Tuple
+from typing import Any, Optional
 
 from sundog.config.model import ZooKeeperHolder
 from sundog.core.ledger.frames import Block
@@ -30,7 +30,7 @@ _MAC = 32
 @dataclass(frozen=True)
 class Slots:
     """What the znode holds."""
-    blocks: Tuple[Block, ...] = ()
+    blocks: tuple[Block, ...] = ()
 
 
 class PathGone(HolderRefused):
@@ -72,9 +72,9 @@ class ZooKeeper(Passive):
         self._client: Any = None                        # of the session that was used last
         self._known = False                             # is the path ours, by that session?
         self._version: Optional[int] = None             # of the znode as `_blocks` has it
-        self._blocks: Dict[str, Block] = {}
+        self._blocks: dict[str, Block] = {}
 
-    def exchange(self, block: Optional[Block]) -> Tuple[Block, ...]:
+    def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
         from kazoo.exceptions import BadVersionError, KazooException, NoAuthError, NoNodeError
         from kazoo.handlers.threading import KazooTimeoutError
         end = time.monotonic() + self.within_s
@@ -199,7 +199,7 @@ class ZooKeeper(Passive):
         self._blocks = blocks
         self._version = stat.version
 
-    def _sealed(self, blocks: Dict[str, Block]) -> bytes:
+    def _sealed(self, blocks: dict[str, Block]) -> bytes:
         text = pack(Slots(tuple(blocks.values())))
         if len(text) + _MAC > LARGEST:
             raise HolderFailed(f"{self.where}: {len(text)} bytes are more than a znode holds",
@@ -232,7 +232,7 @@ class ZooKeeper(Passive):
         return HolderFailed(f"{self.where}: {said}", remedy)
 
 
-def trimmed(blocks: Dict[str, Block]) -> Dict[str, Block]:
+def trimmed(blocks: dict[str, Block]) -> dict[str, Block]:
     """The same for every candidate: of the ledgers only the one that the next ballot carries on (vote/paxos.py)."""
     newest = paxos.newest(blocks.values())
     return {name: block if newest is None or block is newest else replace(block, ledger=None)

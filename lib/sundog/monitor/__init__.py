@@ -17,7 +17,7 @@ and these functions:
 
 NEWER_KEYS names what a node of an earlier version would refuse: "key", or "key: value".
 """
-from typing import Any, List, Optional
+from typing import Any, Optional
 
 from sundog.config.model import Monitor
 from sundog.errors import ConfigProblem, SundogError
@@ -70,7 +70,7 @@ def ask(type_name: str, params: Any, within_s: float, again: bool = False, zone:
     return State(Condition.ONLINE, said, warning=call.warning)
 
 
-def lacks(monitor: Monitor) -> List[str]:
+def lacks(monitor: Monitor) -> list[str]:
     """What this host lacks to ask it: a package, a password."""
     found = list(map(str, MONITORS.lacking(monitor.type)))
     for word in monitor.params:

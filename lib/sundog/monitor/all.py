@@ -1,5 +1,5 @@
 """all: several monitors as one, which is good while all of them are. It asks nothing itself (parts/combined.py)."""
-from typing import Annotated, NamedTuple, Tuple
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Name
 
@@ -8,7 +8,7 @@ EXAMPLE = "{type: all, of: [page, port]}"
 
 
 class Params(NamedTuple):
-    of: Annotated[Tuple[Name, ...], "monitors beside it; they no longer act by themselves"]
+    of: Annotated[tuple[Name, ...], "monitors beside it; they no longer act by themselves"]
 
 
 def needed(p: Params) -> int:

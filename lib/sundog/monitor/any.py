@@ -1,5 +1,5 @@
 """any: several monitors as one, which is good while any of them is. It asks nothing itself (parts/combined.py)."""
-from typing import Annotated, NamedTuple, Tuple
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Name
 from sundog.monitor.parts.words import Count
@@ -9,7 +9,7 @@ EXAMPLE = "{type: any, of: [page, port]}"
 
 
 class Params(NamedTuple):
-    of: Annotated[Tuple[Name, ...], "monitors beside it; they no longer act by themselves"]
+    of: Annotated[tuple[Name, ...], "monitors beside it; they no longer act by themselves"]
     least: Annotated[Count, "this many of them must be good"] = Count("1")
 
 

@@ -4,7 +4,7 @@ import os
 import re
 import signal
 import time
-from typing import Annotated, Any, NamedTuple, Tuple
+from typing import Annotated, Any, NamedTuple
 
 from sundog.config.fields import Field
 from sundog.monitor.parts.inside import ZLOGIN, end
@@ -55,7 +55,7 @@ def ask(p: Params, call: Call) -> str:
         end(pid)
 
 
-def _start_zlogin(zone: str) -> Tuple[int, int]:
+def _start_zlogin(zone: str) -> tuple[int, int]:
     """Our end of a new terminal, and the pid of zlogin at the other. Not by pexpect.spawn, which forks this process."""
     ours, theirs = os.openpty()
     try:

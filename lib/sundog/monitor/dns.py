@@ -1,6 +1,6 @@
 """dns: does a name server know a name? Ask for one of its own: what others know can be away with the internet."""
 import os
-from typing import Annotated, Iterator, NamedTuple, Optional, Tuple
+from typing import Annotated, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Address
 from sundog.monitor.parts.talk import Call
@@ -104,7 +104,7 @@ def is_referral(reply: bytes, at: int) -> bool:
     return kinds == {_NS}
 
 
-def numbers(reply: bytes, at: int) -> Tuple[int, int]:
+def numbers(reply: bytes, at: int) -> tuple[int, int]:
     """A record's type, and how long its data is. Raises IndexError."""
     reply[at + 9]
     return int.from_bytes(reply[at:at + 2], "big"), int.from_bytes(reply[at + 8:at + 10], "big")

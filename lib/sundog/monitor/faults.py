@@ -1,6 +1,6 @@
 """faults: has the fault manager, fmd(8), diagnosed something that nobody has repaired?"""
 import re
-from typing import Annotated, NamedTuple, Optional, Tuple
+from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field, Word
 from sundog.monitor.parts.host import output, unreadable
@@ -25,7 +25,7 @@ class Severity(Word):
 
 class Params(NamedTuple):
     bad: Annotated[Optional[Severity], "bad from this severity on", "each fault is a warning"] = None
-    ignore: Annotated[Optional[Tuple[Field, ...]], "beginnings of message ids to pass over", "none"] = None
+    ignore: Annotated[Optional[tuple[Field, ...]], "beginnings of message ids to pass over", "none"] = None
 
 
 def ask(p: Params, call: Call) -> str:

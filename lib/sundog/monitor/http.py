@@ -1,6 +1,6 @@
 """http: is a page served, with the status and the text that it should have? Redirections are not followed."""
 from contextlib import suppress
-from typing import Annotated, List, NamedTuple, Optional
+from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.monitor.parts.pages import REFUSALS, Page, get, refuses_logins_with_401
@@ -37,7 +37,7 @@ def ask(p: Params, call: Call) -> str:
         raise
 
 
-def host_headers(p: Params) -> List[str]:
+def host_headers(p: Params) -> list[str]:
     """Return the Host header as a browser sends it, and then `name` alone if that differs. "": as in the URL."""
     from urllib.parse import urlsplit
     if p.name is None:

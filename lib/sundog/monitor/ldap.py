@@ -1,5 +1,5 @@
 """ldap: does a directory let a user in, and find an entry? (RFC 4511)"""
-from typing import Annotated, List, NamedTuple, Optional, Tuple
+from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.link.key import password_of
@@ -71,7 +71,7 @@ def message(number: int, operation: bytes) -> bytes:
     return ber.value(ber.SEQUENCE, ber.value(ber.INTEGER, bytes((number,))), operation)
 
 
-def result_of(talk: Talk, number: int, operation: bytes, answer: int) -> Tuple[int, str]:
+def result_of(talk: Talk, number: int, operation: bytes, answer: int) -> tuple[int, str]:
     """Send a request, and wait for the end of its answer. Return the result code and the server's message."""
     talk.send(message(number, operation))
     while True:
@@ -94,7 +94,7 @@ def told(talk: Talk, number: int, operation: bytes, answer: int) -> None:
         raise NotServed(f"it answers error {code}" + (f": {shown(said)}" if said else ""))
 
 
-def received(talk: Talk) -> Tuple[int, List[Tuple[int, bytes]]]:
+def received(talk: Talk) -> tuple[int, list[tuple[int, bytes]]]:
     """The next message: its kind, and what is in it."""
     start = talk.exactly(2)
     if start[0] != ber.SEQUENCE:

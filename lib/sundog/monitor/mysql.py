@@ -1,5 +1,5 @@
 """mysql: does the database (MySQL, MariaDB) let a user in, read, and write one row of a table of its own?"""
-from typing import Annotated, Any, Iterator, List, NamedTuple, Optional
+from typing import Annotated, Any, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Duration, Field, quoted
 from sundog.errors import SundogError
@@ -82,7 +82,7 @@ class Encrypts:
 
 class MySQL(Direct):
     CREATE = "create table if not exists sundog_monitor (id int primary key, at datetime)"
-    _columns: List[str]                                         # of the last statement's rows
+    _columns: list[str]                                         # of the last statement's rows
     _tries_tls = True
 
     def login(self, call: Call, password: str) -> None:

@@ -3,7 +3,7 @@
 The monitor is its own NFS client: a mount of the host's own share can hang in the kernel, and a socket cannot.
 """
 from contextlib import suppress
-from typing import Annotated, Callable, Dict, NamedTuple, Optional
+from typing import Annotated, Callable, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Field, Word
 from sundog.errors import SundogError
@@ -99,7 +99,7 @@ def ask(p: Params, call: Call) -> str:
     return use_version3(p, call, p.share, ports["mountd"]) if ports else use_version4(p, call, p.share)
 
 
-def check_daemons(p: Params, call: Call) -> Dict[str, int]:
+def check_daemons(p: Params, call: Call) -> dict[str, int]:
     """Make a null call to each daemon of version 3. Return the ports of those that run."""
     ports = {}
     for name in ["mountd"] if p.lock_manager == "unused" else _DAEMONS:

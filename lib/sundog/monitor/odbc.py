@@ -1,7 +1,7 @@
 """odbc: does a database with an ODBC driver (Db2, Sybase) let a user in, read, and write one row of its own table?"""
 import re
 from contextlib import suppress
-from typing import Annotated, Any, Dict, Iterator, NamedTuple, Optional, Tuple
+from typing import Annotated, Any, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Duration, Field
 from sundog.monitor.parts.sql.isolated import Isolated
@@ -75,7 +75,7 @@ class Params(NamedTuple):
     password_file: Annotated[Optional[Secret], "a file with the password, on each host", "no password"] = None
     host: Annotated[Host, "replaces `@HOST@` in the source"] = Host("127.0.0.1")
     port: Annotated[Optional[Port], "replaces `@PORT@`; `zone` needs both in the source", "none"] = None
-    environment: Annotated[Tuple[Variable, ...], "variables for the driver", "none"] = ()
+    environment: Annotated[tuple[Variable, ...], "variables for the driver", "none"] = ()
     level: LevelKey = Level("read")
     table: TableKey = None
     connection: ConnectionKey = Keeping("keep")
@@ -101,7 +101,7 @@ class Odbc(Isolated):
     TYPE = "odbc"
     CREATE = "create table sundog_monitor (id int not null primary key)"
 
-    def environment(self) -> Dict[str, str]:
+    def environment(self) -> dict[str, str]:
         return dict(variable.split("=", 1) for variable in self.p.environment)
 
     def read(self, call: Call) -> None:
@@ -155,7 +155,7 @@ class Driver:
         return rows
 
     @staticmethod
-    def explain(error: Exception) -> Tuple[Cause, str, str]:
+    def explain(error: Exception) -> tuple[Cause, str, str]:
         state, message = map(str, error.args if len(error.args) == 2 else ("", repr(error)))
         cause = next((cause for cause, pattern in CAUSES.items()
                       if re.search(pattern, f"{state} {message}", re.IGNORECASE)), Cause.SETUP)

@@ -1,6 +1,6 @@
 """oracle: does the database let a user in through its listener, read, and write one row of a table of its own?"""
 import re
-from typing import Annotated, Any, Dict, Iterator, NamedTuple, Optional, Tuple
+from typing import Annotated, Any, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Duration, Field, Word, quoted, strangers
 from sundog.monitor.parts.sql.isolated import Isolated
@@ -72,7 +72,7 @@ class Oracle(Isolated):
     TYPE = "oracle"
     CREATE = "create table sundog_monitor (id number(1) primary key, written date)"
 
-    def environment(self) -> Dict[str, str]:
+    def environment(self) -> dict[str, str]:
         return {}
 
     def read(self, call: Call) -> None:
@@ -128,7 +128,7 @@ class Driver:
             return list(cursor.fetchmany(MOST_ROWS)) if cursor.description else []
 
     @staticmethod
-    def explain(error: Exception) -> Tuple[Cause, str, str]:
+    def explain(error: Exception) -> tuple[Cause, str, str]:
         # The connection's id differs each time, and would make each answer a new one.
         message = re.sub(r"(?m)^Help: .*|^DPY-6005: .*\n| ?\(CONNECTION_ID=[^)]*\)", "", str(error)) or repr(error)
         numbers = {int(number) for number in re.findall(r"ORA-(\d{1,5})", message)}

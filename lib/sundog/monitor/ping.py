@@ -1,6 +1,6 @@
 """ping: do enough of some addresses answer? All are asked at the same time."""
 from concurrent.futures import ThreadPoolExecutor
-from typing import Annotated, NamedTuple, Tuple
+from typing import Annotated, NamedTuple
 
 from sundog.config.fields import Address
 from sundog.monitor.parts.host import finished
@@ -17,7 +17,7 @@ PING = "/usr/sbin/ping"
 
 
 class Params(NamedTuple):
-    targets: Annotated[Tuple[Address, ...], "the addresses, at most 16"]
+    targets: Annotated[tuple[Address, ...], "the addresses, at most 16"]
     least: Annotated[Count, "bad when fewer answer"] = Count("1")
 
 

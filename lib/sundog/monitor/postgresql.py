@@ -1,6 +1,6 @@
 """postgresql: does the database let a user in, read, and write one row of a table of its own?"""
 import re
-from typing import Annotated, Any, Iterable, Iterator, NamedTuple, Optional, Tuple
+from typing import Annotated, Any, Iterable, Iterator, NamedTuple, Optional
 
 from sundog.config.fields import Duration, Field, quoted
 from sundog.errors import SundogError
@@ -81,7 +81,7 @@ def ask(p: Params, call: Call) -> str:
     return ask_database(PostgreSQL, p, call)
 
 
-def synchronous_standbys(setting: str, connected: Iterable[str]) -> Tuple[int, int]:
+def synchronous_standbys(setting: str, connected: Iterable[str]) -> tuple[int, int]:
     """Count the connected standbys that synchronous_standby_names lists, and how many a commit waits for."""
     counted = re.fullmatch(r"(?is)\s*(?:first|any)?\s*(\d+)\s*\((.*)\)\s*", setting)
     tokens = re.findall(r'"((?:[^"]|"")*)"|([^\s,"]+)', counted[2] if counted else setting)

@@ -1,7 +1,7 @@
 """root-disk: can the root file system be written, has it room, and can each disk of the root pool be read?"""
 import os
 import re
-from typing import Annotated, List, NamedTuple, Optional
+from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Duration
 from sundog.monitor.parts import diskio
@@ -56,7 +56,7 @@ def _full(call: Call) -> int:
     return percent(int(found[1]), int(found[1]) + int(found[2]))
 
 
-def _disks(p: Params, call: Call) -> List[str]:
+def _disks(p: Params, call: Call) -> list[str]:
     """None where the root file system is not ZFS."""
     pool = p.pool or finished(call, ZFS, "list", "-H", "-o", "name", "/").out.strip().partition("/")[0]
     status = output(call, ZPOOL, "status", pool) if pool else ""

@@ -1,6 +1,6 @@
 """services: are all that are enabled online, of the host or of a zone? As svcs -x tells. Sundog's own do not count."""
 import re
-from typing import Annotated, NamedTuple, Optional, Tuple
+from typing import Annotated, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.monitor.parts.talk import Call
@@ -16,7 +16,7 @@ IN_TRANSITION = re.compile(r"Reason: (Start method is running|Transitioning to s
 
 
 class Params(NamedTuple):
-    ignore: Annotated[Optional[Tuple[Field, ...]], "names of services that may be ill", "none"] = None
+    ignore: Annotated[Optional[tuple[Field, ...]], "names of services that may be ill", "none"] = None
 
 
 def ask(p: Params, call: Call) -> str:

@@ -3,7 +3,7 @@ import contextlib
 import os
 import signal
 import sys
-from typing import Callable, Optional, Sequence, Tuple
+from typing import Callable, Optional, Sequence
 
 from sundog import version
 from sundog.solaris import process
@@ -33,7 +33,7 @@ class Alerts:
         self._signs = -1                # the pipe from the process's standard output
         self._age = self._silence = self._pause = 0
         self._next_pause = AGAIN_AFTER
-        self._started_with: Optional[Tuple[int, int]] = None    # the configuration; None: start whatever it is
+        self._started_with: Optional[tuple[int, int]] = None    # the configuration; None: start whatever it is
 
     def look(self) -> None:
         if self._pid is not None:

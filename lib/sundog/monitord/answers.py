@@ -4,7 +4,7 @@ So 200 resources cost a handful of commands. Threads share it; each waits only f
 """
 import threading
 import time
-from typing import Callable, Dict, Optional, Sequence, Tuple
+from typing import Callable, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.solaris.run import Done, Run, named, run
@@ -12,7 +12,7 @@ from sundog.solaris.run import Done, Run, named, run
 _KEPT_S = 120.0
 _MANY = 64
 
-Key = Tuple[Tuple[str, ...], Optional[str], float]
+Key = tuple[tuple[str, ...], Optional[str], float]
 
 
 class Answer:
@@ -32,9 +32,9 @@ class Answers:
         self._run = run
         self._clock = clock
         self._lock = threading.Lock()
-        self._last: Dict[Key, Answer] = {}
+        self._last: dict[Key, Answer] = {}
 
-    def ask(self, argv: Sequence[str], after: float, timeout_s: float, input: Optional[str]) -> Tuple[Done, float]:
+    def ask(self, argv: Sequence[str], after: float, timeout_s: float, input: Optional[str]) -> tuple[Done, float]:
         """The answer, and when its command was begun: later than `after`. Raises what `run` raises."""
         key = (tuple(argv), input, timeout_s)
         with self._lock:

@@ -5,7 +5,7 @@ Each connection has a thread, so that a coordinator that stands still holds up n
 import queue
 import threading
 import time
-from typing import Any, Callable, Dict, List, Optional, Tuple
+from typing import Any, Callable, Optional
 
 from sundog.control.connection import Connection, HungUp
 
@@ -17,7 +17,7 @@ TRY_AGAIN_S = 0.5
 GONE_S = 30.0
 
 
-def listen(path: str, hear: Callable[[bool, Dict[str, Any]], None], say: Callable[[str], None]) -> None:
+def listen(path: str, hear: Callable[[bool, dict[str, Any]], None], say: Callable[[str], None]) -> None:
     """For ever: `hear` each line of `watched`, the first of a connection with True. `say` why nobody answers, once."""
     said = ""
     failures = 0
@@ -55,12 +55,12 @@ class Teller:
 
     def __init__(self, path: str) -> None:
         self._path = path
-        self._waiting: "queue.SimpleQueue[Tuple[int, Dict[str, Any]]]" = queue.SimpleQueue()
+        self._waiting: "queue.SimpleQueue[tuple[int, dict[str, Any]]]" = queue.SimpleQueue()
         self._for = 0                   # which coordinator what is told now is meant for
         self._line: Optional[Connection] = None
         threading.Thread(target=self._work, daemon=True, name="teller").start()
 
-    def tell(self, findings: List[Dict[str, Any]]) -> None:
+    def tell(self, findings: list[dict[str, Any]]) -> None:
         for finding in findings:
             self._waiting.put((self._for, finding))
 
@@ -78,7 +78,7 @@ class Teller:
             while meant_for == self._for and not self._told(finding):
                 time.sleep(TRY_AGAIN_S)
 
-    def _told(self, finding: Dict[str, Any]) -> bool:
+    def _told(self, finding: dict[str, Any]) -> bool:
         try:
             if self._line is None:
                 self._line = Connection(self._path, ANSWER_WITHIN_S)

@@ -9,7 +9,7 @@ import struct
 import threading
 import time
 from collections import deque
-from typing import Callable, Deque, Dict, Iterator, List, NamedTuple, Tuple
+from typing import Callable, Iterator, NamedTuple
 
 from sundog.monitord.judge import BAD, GOOD, UNSURE
 
@@ -49,8 +49,8 @@ class History:
         self._say = say
         self._folder = folder
         self._trouble = ""
-        self._waiting: Deque[Tuple[str, Sample]] = deque(maxlen=MOST_WAITING)
-        self._troubled: Dict[str, int] = {}     # answers in a row that were not good
+        self._waiting: deque[tuple[str, Sample]] = deque(maxlen=MOST_WAITING)
+        self._troubled: dict[str, int] = {}     # answers in a row that were not good
         self._urgent = threading.Event()
 
     def add(self, name: str, sample: Sample) -> None:
@@ -72,7 +72,7 @@ class History:
             time.sleep(1.0)
 
     def write(self) -> None:
-        files: Dict[str, List[bytes]] = {}
+        files: dict[str, list[bytes]] = {}
         for _ in range(len(self._waiting)):
             name, one = self._waiting.popleft()
             day, tenths = divmod(int(one.at * 10), DAY_S * 10)
@@ -93,7 +93,7 @@ class History:
         self._trouble = trouble
 
 
-def _days(folder: str) -> List[int]:
+def _days(folder: str) -> list[int]:
     try:
         return sorted(int(name) for name in os.listdir(folder) if name.isdecimal())
     except OSError:

@@ -1,6 +1,5 @@
 """Has this process had a processor when it wanted one? Told by how late its own timers were. Pure; in seconds."""
 from collections import deque
-from typing import Deque, Tuple
 
 KEPT_S = 1300.0                         # longer than two looks may take
 #: So much in all, or this part of a look's time, makes what it saw no witness against a resource.
@@ -12,7 +11,7 @@ class Lateness:
     """`late` is told of each timer when it has gone off; there is one at least each second."""
 
     def __init__(self) -> None:
-        self._late: Deque[Tuple[float, float]] = deque()
+        self._late: deque[tuple[float, float]] = deque()
 
     def late(self, now: float, by_s: float) -> None:
         if by_s > 0.001:

@@ -2,7 +2,7 @@
 import contextlib
 import threading
 import time
-from typing import Any, Callable, Dict, Mapping, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import fmris
 from sundog.errors import SundogError
@@ -37,7 +37,7 @@ class Keeping:
     def __init__(self, run: Run = run) -> None:
         # No time limit: a shell that is killed leaves its hanging child behind, and the next one would add another.
         self._host = Host(lambda argv, *, timeout_s, **more: run(argv, timeout_s=float("inf"), **more))
-        self._turns: Dict[Tuple[str, str], threading.Lock] = {}
+        self._turns: dict[tuple[str, str], threading.Lock] = {}
 
     def after(self, order: Order, looked: Looked) -> None:
         if looked.keep is None:
@@ -122,7 +122,7 @@ def _answer(order: Order, reserve: Optional[Reserve]) -> Look:
     return Look(MEANS[found.condition], found.detail, found.cure, found.warning)
 
 
-def identity(kind: Any, host: Host, params: Any) -> Optional[Dict[str, str]]:
+def identity(kind: Any, host: Host, params: Any) -> Optional[dict[str, str]]:
     """What the resource is told by from others of its name; None: it could not be found out now."""
     ask = getattr(kind, "known", None)
     try:

@@ -8,7 +8,7 @@ import select
 import signal
 import sys
 import time
-from typing import List, Optional
+from typing import Optional
 
 from sundog.solaris.log import log
 
@@ -44,7 +44,7 @@ def say(text: str) -> None:
     log(f"sundog-monitord: {text}")
 
 
-def main(arguments: Optional[List[str]] = None) -> int:
+def main(arguments: Optional[list[str]] = None) -> int:
     given = sys.argv[1:] if arguments is None else arguments
     if "-h" in given or "--help" in given:
         sys.stdout.write(HELP)
@@ -57,7 +57,7 @@ def main(arguments: Optional[List[str]] = None) -> int:
 
 def keep() -> int:
     """For ever: see to it that one process looks."""
-    lost: List[int] = []
+    lost: list[int] = []
     while True:
         heard, sign = os.pipe()
         pid = os.fork()
@@ -88,7 +88,7 @@ def gives_signs(heard: int) -> bool:
     return False
 
 
-def hanging(pids: List[int]) -> List[int]:
+def hanging(pids: list[int]) -> list[int]:
     """Those that have not ended, though they were killed."""
     return [pid for pid in pids if not os.waitpid(pid, os.WNOHANG)[0]]
 

@@ -3,11 +3,11 @@
 Weeks of answers take seconds to read, and the coordinator has heartbeats to send.
 """
 import time
-from typing import Any, Dict, List, Mapping, Tuple
+from typing import Any, Mapping
 
 from sundog.monitord import history, replay
 
-Plain = Dict[str, Any]
+Plain = dict[str, Any]
 #: A host reports its latest failures only.
 MOST_FAILURES = 1000
 
@@ -16,7 +16,7 @@ def answers(folder: str, name: str, since_s: float, step_s: int) -> Plain:
     return {"points": replay.points(history.read(folder, name, time.time() - since_s), step_s)}
 
 
-def replayed(folder: str, name: str, since_s: float, settings: List[Tuple[float, int]]) -> Plain:
+def replayed(folder: str, name: str, since_s: float, settings: list[tuple[float, int]]) -> Plain:
     replays = [replay.Replay(*one) for one in settings]
     count = 0
     first = None

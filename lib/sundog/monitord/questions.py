@@ -6,7 +6,6 @@ lost it. Before that the name may be mistyped. daemon/monitors/verified.py keeps
 import contextlib
 import hashlib
 import json
-from typing import Set
 
 from sundog.config.model import Monitor
 from sundog.kinds import MONITORS
@@ -34,7 +33,7 @@ def is_per_host(group: str, monitor: Monitor) -> bool:
     return not group or (hook is not None and bool(hook(monitor.params)))
 
 
-def read_verified(path: str = PATH) -> Set[str]:
+def read_verified(path: str = PATH) -> set[str]:
     """Return the stored keys; none if the file is absent or unreadable."""
     with contextlib.suppress(OSError), open(path, encoding="ascii", errors="replace") as file:
         return set(file.read().split())

@@ -3,7 +3,7 @@
 The record shows only what happened. Where a real restart ended a run of bad answers before the other settings would
 have acted, the outcome is UNDECIDED. An answer slower than the other limit is taken for silence.
 """
-from typing import Any, Dict, Iterable, List, NamedTuple, Optional, Tuple
+from typing import Any, Iterable, NamedTuple, Optional
 
 from sundog.config.model import Monitor, Steps
 from sundog.kinds import MONITORS
@@ -30,11 +30,11 @@ class Replay:
         self._within_s = within_s
         self._tries = tries
         self._judgement = Judgement()
-        self._failures: List[Failure] = []
+        self._failures: list[Failure] = []
         self._open: Optional[Failure] = None
 
     @property
-    def failures(self) -> List[Failure]:
+    def failures(self) -> list[Failure]:
         return self._failures + ([self._open] if self._open else [])
 
     def take(self, sample: Sample) -> None:
@@ -76,21 +76,21 @@ def _bad_answers(count: int) -> str:
     return "a bad answer" if count == 1 else f"{count} bad answers in a row"
 
 
-def acting(monitor: Monitor, beside: Iterable[Monitor]) -> Tuple[Monitor, bool]:
+def acting(monitor: Monitor, beside: Iterable[Monitor]) -> tuple[Monitor, bool]:
     """Whose recovery follows its failure, its own or a combination's; and whether that failure alone is enough."""
     combinations = [(one, MONITORS.module(one.type).needed(one.params) >= len(one.members))
                     for one in beside if monitor.name in one.members]
     return max(combinations, key=lambda pair: pair[1], default=(monitor, True))
 
 
-def actions(failures: Iterable[Failure], steps: Steps, window_s: float, member_of: str = "") -> List[Dict[str, Any]]:
+def actions(failures: Iterable[Failure], steps: Steps, window_s: float, member_of: str = "") -> list[dict[str, Any]]:
     """Each failure of all hosts with the recovery step that it would have had, if a standby was ready.
 
     `member_of`: the combination that acts only when other members fail too.
     """
     unless = f"; {member_of} acts only if other members are bad too" if member_of else ""
-    restarts: List[Failure] = []
-    moves: List[Failure] = []
+    restarts: list[Failure] = []
+    moves: list[Failure] = []
     told = []
     for one in sorted(failures):
         restarts = [old for old in restarts if one.time < old.time + steps.restart_window_s]
@@ -108,9 +108,9 @@ def actions(failures: Iterable[Failure], steps: Steps, window_s: float, member_o
     return told
 
 
-def points(samples: Iterable[Sample], step_s: int) -> List[Dict[str, Any]]:
+def points(samples: Iterable[Sample], step_s: int) -> list[dict[str, Any]]:
     """For a plot: the slowest and the worst answer of each step, so that no peak is averaged away."""
-    steps: Dict[int, Tuple[float, int, int]] = {}
+    steps: dict[int, tuple[float, int, int]] = {}
     for one in samples:
         at = int(one.at // step_s * step_s)
         took_s, worst, count = steps.get(at, (0.0, 0, 0))

@@ -3,7 +3,7 @@ import os
 import queue
 import threading
 import time
-from typing import Any, Callable, Dict, Set
+from typing import Any, Callable
 
 from sundog import version
 from sundog.control.client import CONTROL
@@ -61,7 +61,7 @@ class Rounds:
         self._history = history.History(say, folder)
         self._timings_at = 0.0
         self._alive_at = 0.0
-        self._checked: Set[str] = set()                 # GROUP.NAME of the checks completed since then
+        self._checked: set[str] = set()                 # GROUP.NAME of the checks completed since then
         self._installed = installed()
         self._is_old = False
         self._hurry_at = float("inf")
@@ -122,7 +122,7 @@ class Rounds:
 
     # ---- what happens
 
-    def _hear(self, first: bool, watched: Dict[str, Any]) -> None:
+    def _hear(self, first: bool, watched: dict[str, Any]) -> None:
         def take(now: float) -> None:
             if first:
                 self._is_old = installed() not in ("", self._installed)

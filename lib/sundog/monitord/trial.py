@@ -1,6 +1,6 @@
 """One answer of a monitor on request, as `sundog monitor test` shows it. Nothing follows from it."""
 import time
-from typing import Any, Dict, Mapping
+from typing import Any, Mapping
 
 from sundog.config.model import Monitor
 from sundog.kinds import Condition
@@ -8,7 +8,7 @@ from sundog.monitor import ask
 from sundog.monitor.parts.combined import combined
 from sundog.monitord.judge import cleaned
 
-Plain = Dict[str, Any]
+Plain = dict[str, Any]
 STATES = {Condition.ONLINE: "good", Condition.FAILED: "bad", Condition.UNKNOWN: "unknown"}
 
 

@@ -6,7 +6,7 @@ A look that does not come back is not begun again until it does, so a device tha
 """
 import heapq
 from binascii import crc32
-from typing import Any, Dict, Iterable, List, Mapping, NamedTuple, Optional, Set, Tuple
+from typing import Any, Iterable, Mapping, NamedTuple, Optional
 
 from sundog import fmris
 from sundog.kinds import RESTART
@@ -61,7 +61,7 @@ class Spec(NamedTuple):
     params: Mapping[str, str]
     every_s: float
     within_s: float
-    needs: Tuple[str, ...]
+    needs: tuple[str, ...]
     tries: int = 2
     start_wait_s: Optional[float] = None
     zone: str = ""
@@ -69,7 +69,7 @@ class Spec(NamedTuple):
     question: str = ""                  # of a monitor: its key (questions.py); an earlier coordinator sends none
 
     @property
-    def asks(self) -> Tuple[str, Mapping[str, str], str]:
+    def asks(self) -> tuple[str, Mapping[str, str], str]:
         """What it finds out, however often."""
         return self.type, self.params, self.zone
 
@@ -118,7 +118,7 @@ class Item:
         self.again = self.renewals = 0  # the number of its last start by SMF; items before it that never served
         self.timeouts = 0               # long looks in a row that ran out of time
         self.blind = ""                 # the warning of a lasting "could not tell"
-        self.told: Dict[str, Any] = {}
+        self.told: dict[str, Any] = {}
         self.wake_at = 0.0
         self.early_at = float("inf")    # of a look between its turns, which counts only if it finds good
         self.urgent_at = since          # an answer from before that is old
@@ -146,23 +146,23 @@ class Watched(NamedTuple):
     """A group that is online here. `run` tells one time that it is from the next with the same epoch."""
     epoch: int
     run: int
-    items: Dict[str, Item]
+    items: dict[str, Item]
 
 
 class Watch:
     """`orders`, `says` and `samples` are taken by who makes the looks and speaks with the coordinator."""
 
     def __init__(self) -> None:
-        self.groups: Dict[str, Watched] = {}
-        self.verified: Set[str] = set()                         # the questions that have been good in the cluster
-        self.orders: List[Order] = []
-        self.says: List[Dict[str, Any]] = []
-        self.samples: List[Tuple[str, history.Sample]] = []     # answers of monitors, by GROUP.MONITOR
-        self._out: Dict[Tuple[str, str, bool], Tuple[Item, Order]] = {}
-        self._late: Set[Tuple[str, str, bool]] = set()          # of these: whose time is over
-        self._timers: List[Tuple[float, int, Item]] = []
+        self.groups: dict[str, Watched] = {}
+        self.verified: set[str] = set()                         # the questions that have been good in the cluster
+        self.orders: list[Order] = []
+        self.says: list[dict[str, Any]] = []
+        self.samples: list[tuple[str, history.Sample]] = []     # answers of monitors, by GROUP.MONITOR
+        self._out: dict[tuple[str, str, bool], tuple[Item, Order]] = {}
+        self._late: set[tuple[str, str, bool]] = set()          # of these: whose time is over
+        self._timers: list[tuple[float, int, Item]] = []
         self._count = 0
-        self._came_up: Dict[Tuple[str, str], float] = {}        # resource -> how long that took last, at most
+        self._came_up: dict[tuple[str, str], float] = {}        # resource -> how long that took last, at most
 
     # ---- the coordinator
 
@@ -312,7 +312,7 @@ class Watch:
         self.samples.append((f"{item.group}.{item.resource}", history.Sample(
             now, look.answer, took_s, sum(flag for flag, holds in flags.items() if holds))))
 
-    def timings(self) -> Dict[str, str]:
+    def timings(self) -> dict[str, str]:
         """As the operation of that name takes them."""
         return {f"{item.group}.{item.resource}": f"{item.took_s:.4f} {item.slowest.took_s:.4f}"
                 for group in self.groups.values() for item in group.items.values() if item.took_s is not None}

@@ -1,7 +1,7 @@
 """The faults that a configuration allows for, and the order in which they are tried."""
 from itertools import cycle
 from random import Random
-from typing import Iterator, List, NamedTuple, Sequence, Tuple
+from typing import Iterator, NamedTuple, Sequence
 
 from sundog.config.model import Cluster, ZooKeeperHolder
 from sundog.rehearsal.site import ALL, BUILT_IN, POWER, links_of, networks_of
@@ -20,7 +20,7 @@ class Fault(NamedTuple):
     part: str = ""
 
 
-def singles(cluster: Cluster) -> List[Fault]:
+def singles(cluster: Cluster) -> list[Fault]:
     """The gravest first, as the time may not suffice for all."""
     shared = {**{name: f"network {name}" for name in networks_of(cluster)},
               **{name: f"link {name}" for name in (*cluster.links, *cluster.beating)},
@@ -42,7 +42,7 @@ def singles(cluster: Cluster) -> List[Fault]:
           if group.resources)]
 
 
-def schedule(faults: Sequence[Fault], random: Random) -> Iterator[Tuple[Fault, ...]]:
+def schedule(faults: Sequence[Fault], random: Random) -> Iterator[tuple[Fault, ...]]:
     """Each fault alone; after that each again and again, alone and followed by a second one."""
     yield from ((fault,) for fault in faults)
     for fault in cycle(faults):

@@ -1,5 +1,5 @@
 """A simulated host around the real core: it carries out the core's effects, and knows when its groups served."""
-from typing import Any, Callable, Dict, Mapping, Optional, Set
+from typing import Any, Callable, Mapping, Optional
 
 from sundog.core.ledger import effects, events, incarnation
 from sundog.core.ledger.frames import Body
@@ -24,14 +24,14 @@ class Host:
         self._hosts = hosts
         self._serves = serves
         self.node: Optional[Node] = None
-        self.online: Set[str] = set()
-        self.starting: Dict[str, float] = {}            # group -> when it will be online
-        self._orders: Dict[str, object] = {}            # the last one for each active group
+        self.online: set[str] = set()
+        self.starting: dict[str, float] = {}            # group -> when it will be online
+        self._orders: dict[str, object] = {}            # the last one for each active group
         self._power = True
         self._incarnation = 0
         self._stored = effects.Stored(life=name)
         self._tick_at = self._deadline = _NEVER
-        self._carry: Dict[type, Callable[[Any], None]] = {
+        self._carry: dict[type, Callable[[Any], None]] = {
             effects.Send: lambda send: self._send(send.to, send.body),
             effects.Greet: lambda greet: self._send(greet.to, None),
             effects.WriteDisk: lambda write: self._later(_DISK_S * site.random.random(), self._exchange, write),

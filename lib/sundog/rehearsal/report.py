@@ -1,7 +1,7 @@
 """Runs the trials of a rehearsal and sums them up."""
 import time
 from random import Random
-from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Set, Tuple
+from typing import Any, Callable, Mapping, Optional, Sequence
 
 from sundog.config.load import parse
 from sundog.config.model import Cluster
@@ -11,18 +11,18 @@ from sundog.rehearsal.site import ASSUMED_S
 from sundog.rehearsal.trial import Trial
 from sundog.resource import parameters
 
-Plain = Dict[str, Any]
-Texts = Tuple[str, ...]
+Plain = dict[str, Any]
+Texts = tuple[str, ...]
 
 
 class Tally:
     def __init__(self) -> None:
         self.faults = self.trials = 0
-        self._outages: Dict[str, List[Tuple[float, Texts]]] = {}
-        self._lost: Dict[Texts, Set[str]] = {}          # faults -> the groups that stayed down
-        self._doubled: Dict[Texts, Set[str]] = {}
+        self._outages: dict[str, list[tuple[float, Texts]]] = {}
+        self._lost: dict[Texts, set[str]] = {}          # faults -> the groups that stayed down
+        self._doubled: dict[Texts, set[str]] = {}
 
-    def add(self, faults: Sequence[Fault], away_s: Mapping[str, Optional[float]], doubled: Set[str]) -> None:
+    def add(self, faults: Sequence[Fault], away_s: Mapping[str, Optional[float]], doubled: set[str]) -> None:
         texts = tuple(sorted(fault.text for fault in faults))
         self.faults, self.trials = self.faults + len(faults), self.trials + 1
         if doubled:
@@ -49,7 +49,7 @@ class Tally:
                 "worst_s": worst and round(worst[0], 2), "worst_fault": worst and " + ".join(worst[1])}
 
 
-def _causes(found: Mapping[Texts, Set[str]], size: int) -> List[Plain]:
+def _causes(found: Mapping[Texts, set[str]], size: int) -> list[Plain]:
     """Of a pair only what neither fault does alone."""
     own = {texts: groups.difference(*(found.get((text,), ()) for text in texts if size > 1))
            for texts, groups in found.items() if len(texts) == size}

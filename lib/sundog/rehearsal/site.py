@@ -7,7 +7,7 @@ from functools import lru_cache
 from ipaddress import ip_address, ip_network
 from itertools import count
 from random import Random
-from typing import Any, Callable, Dict, List, Mapping, Optional, Sequence, Set, Tuple
+from typing import Any, Callable, Mapping, Optional, Sequence
 
 from sundog.config.fields import Cidr
 from sundog.config.model import Cluster, FenceLevel, Group, LanLink, SerialLink, WitnessHolder, ZooKeeperHolder
@@ -31,11 +31,11 @@ class Site:
         self.random = random
         self.now = self.changed_at = 0.0                # the latter may lie ahead: something is known to come
         self.timed = False                              # methods take no time while the cluster is set up
-        self.failed: Set[Tuple[str, str]] = set()
-        self.blocks: Dict[str, Dict[str, Block]] = {}   # by holder and writer
+        self.failed: set[tuple[str, str]] = set()
+        self.blocks: dict[str, dict[str, Block]] = {}   # by holder and writer
         self.links = {node: links_of(cluster, node) for node in cluster.nodes}
         self.networks = networks_of(cluster)
-        self._due: List[Tuple[float, int, Callable[..., None], Tuple[Any, ...]]] = []
+        self._due: list[tuple[float, int, Callable[..., None], tuple[Any, ...]]] = []
         self._order = count()
 
     def later(self, delay_s: float, call: Callable[..., None], *arguments: Any) -> None:
@@ -57,7 +57,7 @@ class Site:
     def works(self, node: str, part: str) -> bool:
         return (ALL, part) not in self.failed and (node, part) not in self.failed
 
-    def between(self, one: str, other: str) -> List[str]:
+    def between(self, one: str, other: str) -> list[str]:
         return [link for link in self.links[one]
                 if link in self.links[other] and self.works(one, link) and self.works(other, link)]
 
@@ -79,7 +79,7 @@ class Site:
         return next((one.name for network in lost for one in group.resources for word in one.words
                      if isinstance(word, Cidr) and _inside(word.address, network)), "")
 
-    def fencing(self, asker: str, node: str) -> Tuple[float, Optional[FenceLevel]]:
+    def fencing(self, asker: str, node: str) -> tuple[float, Optional[FenceLevel]]:
         """How long the node's devices take, and the one that succeeds. No operator confirms anything."""
         levels = [level for level in self.cluster.fence.get(node, ()) if not FENCES.trait(level.type, "BY_HAND")]
         took_s = 0.0
@@ -95,13 +95,13 @@ class Site:
         return took_s, None
 
 
-def links_of(cluster: Cluster, node: str) -> List[str]:
+def links_of(cluster: Cluster, node: str) -> list[str]:
     """Those that carry frames."""
     return [*paths.seats(cluster, node),
             *(name for name, link in cluster.links.items() if isinstance(link, SerialLink) and node in link.devices)]
 
 
-def networks_of(cluster: Cluster) -> Dict[str, str]:
+def networks_of(cluster: Cluster) -> dict[str, str]:
     return {**{name: link.network for name, link in cluster.links.items() if isinstance(link, LanLink)},
             **cluster.networks}
 

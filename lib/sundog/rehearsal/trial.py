@@ -1,6 +1,6 @@
 """One trial: a healthy cluster, a fault or two that are not repaired, and how long each group is away."""
 from random import Random
-from typing import Dict, Mapping, Optional, Sequence, Set
+from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.events import Requested
@@ -23,14 +23,14 @@ class Trial:
     def __init__(self, cluster: Cluster, times: Mapping[str, Times], random: Random) -> None:
         self._site = Site(cluster, times, random)
         self._timeout_s = cluster.timing.timeout_s
-        self._hosts: Dict[str, Host] = {}
+        self._hosts: dict[str, Host] = {}
         self._hosts.update((name, Host(self._site, name, self._hosts, self._serves)) for name in cluster.nodes)
-        self._serving: Dict[str, Set[str]] = {name: set() for name in cluster.groups}
+        self._serving: dict[str, set[str]] = {name: set() for name in cluster.groups}
         self._lost_at = dict.fromkeys(cluster.groups, 0.0)
         self._away_s = dict.fromkeys(cluster.groups, 0.0)
-        self.doubled: Set[str] = set()
+        self.doubled: set[str] = set()
 
-    def play(self, faults: Sequence[Fault]) -> Dict[str, Optional[float]]:
+    def play(self, faults: Sequence[Fault]) -> dict[str, Optional[float]]:
         """Seconds away, for each group that ran before the faults; None: it has not come back."""
         site = self._site
         self._set_up()
@@ -84,7 +84,7 @@ class Trial:
     def _is_quiet(self, timeouts: float) -> bool:
         return self._site.now >= self._site.changed_at + timeouts * self._timeout_s
 
-    def _starting(self) -> Dict[str, float]:
+    def _starting(self) -> dict[str, float]:
         groups = self._site.cluster.groups
         return {name: at for host in self._hosts.values() for name, at in host.starting.items()
                 if not self._site.cut_off(host.name, groups[name])}

@@ -1,24 +1,24 @@
 """Resource types: what a group is made of. Each file here is one (sundog/kinds.py); parts/ has what several share.
 
 A type has `Params`, `start(host, p, permit)`, `stop(host, p)`, `probe(host, p) -> State` and `preflight(host, p,
-known={}) -> List[Problem]`. All are idempotent: start of what is started is success. It may have
+known={}) -> list[Problem]`. All are idempotent: start of what is started is success. It may have
 
 * `second_look(host, p) -> State`: another way to find out, for when `probe` cannot tell;
-* `known(host, p) -> Dict[str, str]`: what tells the thing from others of its name: "pool tank" -> its GUID;
-* `holders(host, p) -> List[str]`: who would hold up a stop, one sentence each;
+* `known(host, p) -> dict[str, str]`: what tells the thing from others of its name: "pool tank" -> its GUID;
+* `holders(host, p) -> list[str]`: who would hold up a stop, one sentence each;
 * `lost(host, p) -> str`: why neither it nor what is on it can stop before a reset of the host; "" if they can;
-* `links_down(host, p) -> List[str]`: links that it is on and that are down, if its preflight lets that pass;
+* `links_down(host, p) -> list[str]`: links that it is on and that are down, if its preflight lets that pass;
 * `settles_s(p)`: so long after its start it may yet be about to come up;
 * `can_die(p) -> bool`: SMF restarts its instance when its processes end, which counts against `recovery.restarts`;
 * `stands_for(p) -> str`: the SMF instance of the host that has its processes;
-* `newer_keys(p) -> List[str]`: what a version that does not know format 3 of the ledger cannot read of it;
-* `lacks(p, files) -> List[Problem]`: what this host lacks for it, told from its configuration alone;
-* `prerequisites(host, p, known, files) -> List[Problem]`: the part of `preflight` that also holds while the resource is
+* `newer_keys(p) -> list[str]`: what a version that does not know format 3 of the ledger cannot read of it;
+* `lacks(p, files) -> list[Problem]`: what this host lacks for it, told from its configuration alone;
+* `prerequisites(host, p, known, files) -> list[Problem]`: the part of `preflight` that also holds while the resource is
   active here by the previous configuration, or while its file is only in `files`. This and the next two check a change;
 * `check_start(host, p, files)`: raises what `start` would refuse; asked where all that it needs is running;
-* `conflicts(host, p) -> List[Problem]`: who outside the cluster has the thing, asked while no group has it;
+* `conflicts(host, p) -> list[Problem]`: who outside the cluster has the thing, asked while no group has it;
 * `leaves(p) -> Problem`: what stays when it is taken out of the configuration; `diff` and `apply` warn of it;
-* `brings(host, p) -> Dict[str, str]`: what its start would make here; the preflights of its group find it in `known`;
+* `brings(host, p) -> dict[str, str]`: what its start would make here; the preflights of its group find it in `known`;
 * `activity(host, p, known) -> Optional[Activity]`: is it active on this host, where its group does not run?
 * `probe_command(p) -> str`: the operator's own command that `probe` runs; it answers the same question once trusted;
 

@@ -4,7 +4,7 @@ canmount=noauto keeps an import from mounting it; what is below it goes up and d
 not made: an empty one in the place of a database would be worse than none.
 """
 import time
-from typing import Annotated, Dict, List, Mapping, NamedTuple, Optional, Tuple
+from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import Field, Size, strangers
 from sundog.errors import ConfigProblem
@@ -47,7 +47,7 @@ class DatasetName(Field):
         return self.partition("/")[0]
 
     @property
-    def beneath(self) -> Tuple[Tuple[str, str], ...]:
+    def beneath(self) -> tuple[tuple[str, str], ...]:
         above = (self.rsplit("/", levels)[0] for levels in range(1, self.count("/")))
         return (*(("dataset", name) for name in above), ("pool", self.pool))
 
@@ -86,7 +86,7 @@ def start(host: Host, p: Params, permit: Permit) -> None:
         log(f"sundog: {wrong}")
 
 
-def wanted_properties(p: Params, has: Mapping[str, str]) -> Dict[str, str]:
+def wanted_properties(p: Params, has: Mapping[str, str]) -> dict[str, str]:
     """Raises ConfigProblem."""
     wanted = {"canmount": "noauto", "mountpoint": p.mountpoint or has["mountpoint"],
               "quota": str(p.quota.bytes) if p.quota is not None else has["quota"]}
@@ -101,7 +101,7 @@ def check_start(host: Host, p: Params, files: Mapping[str, str]) -> None:
     wanted_properties(p, properties(host, p))
 
 
-def properties(host: Host, p: Params) -> Dict[str, str]:
+def properties(host: Host, p: Params) -> dict[str, str]:
     """Those of ASKED. Raises DatasetMissing, CommandFailed."""
     done = host.run([zfs.ZFS, "get", "-H", "-p", "-o", "property,value", ASKED, p.dataset], timeout_s=zfs.LOOK_S)
     if not done.ok and "does not exist" in done.said:
@@ -129,7 +129,7 @@ def stop(host: Host, p: Params) -> None:
             time.sleep(pause_s)
 
 
-def here(host: Host, p: Params) -> List[mnttab.Mount]:
+def here(host: Host, p: Params) -> list[mnttab.Mount]:
     """It and what is below it, as far as it is mounted, by the mount table alone. Raises CommandFailed."""
     return [one for one in mnttab.mounts(host.run) if one.kind == "zfs" and not one.in_zone
             and f"{one.source}/".startswith(f"{p.dataset}/")]
@@ -144,7 +144,7 @@ def probe(host: Host, p: Params) -> State:
     return mounting.look(host, found.source, found.place)
 
 
-def holders(host: Host, p: Params) -> List[str]:
+def holders(host: Host, p: Params) -> list[str]:
     return [text for one in here(host, p) if one.source == p.dataset
             for text in mounting.holders(host, one.place, p.dataset.pool)]
 
@@ -167,7 +167,7 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
                     adoptable=True)
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Only whether its place is free: the pool, which has all else, is elsewhere."""
     found = mounting.there(host, p.mountpoint) if p.mountpoint is not None else None
     if found is None:

@@ -8,7 +8,7 @@ import contextlib
 import os
 import signal
 import time
-from typing import Annotated, Dict, List, Mapping, NamedTuple, Optional, Type
+from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Boolean, Command, Duration, Field, strangers
 from sundog.errors import ConfigProblem, SundogError
@@ -93,7 +93,7 @@ def can_die(p: Params) -> bool:
     return not is_oneshot(p)
 
 
-def newer_keys(p: Params) -> List[str]:
+def newer_keys(p: Params) -> list[str]:
     limits = {"timeout": p.timeout, "stop_timeout": p.stop_timeout}
     return [*(key for key in ("oneshot", "pidfile") if getattr(p, key) is not None),
             *(f"{key} above 9m" for key, limit in limits.items() if limit and limit.seconds > EARLIER_LONGEST_S)]
@@ -319,7 +319,7 @@ def second_look(host: Host, p: Params) -> State:
     return state._replace(condition=Condition.FAILED) if state.code == HALTED else state
 
 
-def known(host: Host, p: Params) -> Dict[str, str]:
+def known(host: Host, p: Params) -> dict[str, str]:
     """Where its programs are, as another host may lack them."""
     from sundog.resource.parts import programs
     return programs.told(host, (p.start, p.stop, p.probe))
@@ -331,7 +331,7 @@ def check_start(host: Host, p: Params, files: Mapping[str, str]) -> None:
     programs.must_be_executable(p.start)
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Are the user and the programs there? These may be on the group's own pool."""
     from sundog.resource.parts import programs
     problems = programs.problems((p.start, p.stop, p.probe), known)
@@ -374,7 +374,7 @@ def patience(what: str, p: Params) -> float:
     return given.seconds if given is not None else PATIENCE_S
 
 
-def kind_of(status: int) -> Type[CommandStatus]:
+def kind_of(status: int) -> type[CommandStatus]:
     """What a status says. Those from 128 on are the shell's own word of a signal that ended what it ran."""
     if status in (126, 127):
         return CommandAbsent

@@ -4,7 +4,7 @@ Nothing in such a file system keeps a second host from it, as a pool's label doe
 Exit statuses of fsck: usr/src/cmd/fs.d/ufs/fsck/main.c.
 """
 import os
-from typing import Annotated, List, Mapping, NamedTuple, Optional
+from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.errors import SundogError
@@ -121,11 +121,11 @@ def stop(host: Host, p: Params) -> None:
                              f"umount {left[0]}, until 'mount -p' has no {p.device}")
 
 
-def places(host: Host, p: Params) -> List[str]:
+def places(host: Host, p: Params) -> list[str]:
     return [one.place for one in here(host, p)]
 
 
-def here(host: Host, p: Params) -> List[mnttab.Mount]:
+def here(host: Host, p: Params) -> list[mnttab.Mount]:
     """Where this host has it mounted, the last one first. Raises CommandFailed."""
     return [one for one in reversed(mnttab.mounts(host.run)) if same_disk(one.source, p.device)]
 
@@ -169,7 +169,7 @@ def unreadable(p: Params) -> State:
     return State(Condition.FAILED, f"this host cannot read {p.device}", MOVE)
 
 
-def holders(host: Host, p: Params) -> List[str]:
+def holders(host: Host, p: Params) -> list[str]:
     return mounting.holders(host, p.mountpoint)
 
 
@@ -187,7 +187,7 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
                     writes=True)
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Does this host see the disk with its file system, and does it leave it alone at boot?"""
     problems = mounting.left_here(host, p.device, p.mountpoint)
     problems += [Problem(f"{p.device} is mounted on {place} here although its group does not run here",
@@ -195,7 +195,7 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Prob
     return problems + prerequisites(host, p, known, {})
 
 
-def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> List[Problem]:
+def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
     """The part of `preflight` that is about the disk."""
     problems = []
     if booted_with(p.device):

@@ -4,7 +4,7 @@ The address object's name is made from the address, so start, stop and probe fin
 """
 import socket
 import time
-from typing import Annotated, Dict, Iterator, List, Mapping, NamedTuple, Optional, Tuple
+from typing import Annotated, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import DIGITS, LETTERS, Cidr, Field, ZoneName, strangers
 from sundog.errors import ConfigProblem, SundogError
@@ -52,7 +52,7 @@ class Interface(Field):
         return strangers(text, "_.") or ("it is longer than 31 characters" if len(text) > 31 else "")
 
     @property
-    def beneath(self) -> Tuple[Tuple[str, str], ...]:
+    def beneath(self) -> tuple[tuple[str, str], ...]:
         return (("vnic", str(self)),)
 
 
@@ -98,7 +98,7 @@ def start(host: Host, p: Params, permit: Permit) -> None:
         settle(host, mine.name, p.address)
 
 
-def create(host: Host, p: Params, present: List[AddressObject], grouped: Run) -> str:
+def create(host: Host, p: Params, present: list[AddressObject], grouped: Run) -> str:
     """Make the address, with its properties before it is used; the name of its object. `grouped`: see `carrier`."""
     interface, properties = carrier(p, present, grouped)
     shown = {one.name for one in present if not same(one.address, p.address.address)}
@@ -132,7 +132,7 @@ def create(host: Host, p: Params, present: List[AddressObject], grouped: Run) ->
     return name
 
 
-def carrier(p: Params, present: List[AddressObject], grouped: Run) -> Tuple[str, Dict[str, str]]:
+def carrier(p: Params, present: list[AddressObject], grouped: Run) -> tuple[str, dict[str, str]]:
     """The interface, or the IPMP group that it is in, and the properties that the address needs there.
 
     `grouped` is asked which groups there are.
@@ -228,7 +228,7 @@ def contested(host: Host, mine: AddressObject, p: Params) -> str:
     return f"another machine, {mac}, answers for {p.address.address} too" if mac else ""
 
 
-def conflicts(host: Host, p: Params) -> List[Problem]:
+def conflicts(host: Host, p: Params) -> list[Problem]:
     """Has this host the address outside the cluster, or does another machine answer for it? Raises ConfigProblem."""
     from sundog.solaris.net import neighbours
     present = ipadm.addresses(host.run)
@@ -243,7 +243,7 @@ def conflicts(host: Host, p: Params) -> List[Problem]:
                     "choose a free address, or take it from that machine") for mac in found]
 
 
-def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> List[Problem]:
+def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
     """As `preflight`, where the address is up by the previous configuration."""
     if p.zone is not None:
         return []
@@ -251,7 +251,7 @@ def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mappin
     return interface_problems(host, name, p) + missing_link(host, p, known)
 
 
-def missing_link(host: Host, p: Params, known: Mapping[str, str]) -> List[Problem]:
+def missing_link(host: Host, p: Params, known: Mapping[str, str]) -> list[Problem]:
     """An interface that is not there is made at the start, but only on a link: the host's, or a VNIC of the group."""
     from sundog.resource.parts import zoneneeds
     from sundog.solaris.net import dladm
@@ -268,7 +268,7 @@ def check_start(host: Host, p: Params, files: Mapping[str, str]) -> None:
         raise ConfigProblem(problem.what, problem.remedy)
 
 
-def interface_problems(host: Host, name: str, p: Params) -> List[Problem]:
+def interface_problems(host: Host, name: str, p: Params) -> list[Problem]:
     state = ipadm.interfaces(host.run).get(name, "")
     # One that is not there yet is made at the start; one without an address that is up is down, until it has one.
     if state in ("", "ok", "down"):
@@ -286,7 +286,7 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
     return None
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Is there an interface for the address, does it work, and will the host leave the address alone?"""
     from sundog.resource.parts import netprofile
     problems = netprofile.problems(host)
@@ -311,13 +311,13 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Prob
     return [*problems, *taken(host, name, p, present)]
 
 
-def own_address(interface: str, p: Params, present: List[AddressObject]) -> str:
+def own_address(interface: str, p: Params, present: list[AddressObject]) -> str:
     """One that this host has on the interface, of the same family; "" if there is none."""
     return next((one.address for one in present if one.interface == interface and one.state == "ok" and one.address
                  and numeric(one.address)[0] == numeric(p.address.address)[0]), "")
 
 
-def taken(host: Host, interface: str, p: Params, present: List[AddressObject]) -> List[Problem]:
+def taken(host: Host, interface: str, p: Params, present: list[AddressObject]) -> list[Problem]:
     """Does anybody answer for the address beside the host that has it?"""
     from sundog.solaris.net import neighbours
     own = own_address(interface, p, present)
@@ -344,13 +344,13 @@ def label(address: str) -> str:
     return "sd" + digits
 
 
-def ours(p: Params, present: List[AddressObject]) -> Optional[AddressObject]:
+def ours(p: Params, present: list[AddressObject]) -> Optional[AddressObject]:
     mine = tuple(f"/{label(p.address.address)}{end}" for end in ENDINGS)
     return next((one for one in present if one.name.endswith(mine)
                  and (not one.address or same(one.address, p.address.address))), None)
 
 
-def refuse_foreign(p: Params, present: List[AddressObject]) -> None:
+def refuse_foreign(p: Params, present: list[AddressObject]) -> None:
     """An address that somebody configured for this host itself would outlive the group here."""
     mine = ours(p, present)
     for one in present:
@@ -359,7 +359,7 @@ def refuse_foreign(p: Params, present: List[AddressObject]) -> None:
                                 f"ipadm delete-addr {one.name}")
 
 
-def interface_for(p: Params, present: List[AddressObject]) -> str:
+def interface_for(p: Params, present: list[AddressObject]) -> str:
     """The interface named, or the first that has an address in the same network. Raises ConfigProblem."""
     if p.interface is not None:
         return p.interface

@@ -7,7 +7,7 @@ import os
 import socket
 import stat
 import struct
-from typing import Annotated, List, Mapping, NamedTuple, Optional
+from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Address, Duration, Field, strangers
 from sundog.errors import ConfigProblem, SundogError
@@ -137,7 +137,7 @@ def probe(host: Host, p: Params) -> State:
     return State(Condition.OFFLINE, f"{p.name} is {' and '.join(found) or 'unknown'}, not {wanted}")
 
 
-def asked(server: str, name: str, kind: int) -> List[str]:
+def asked(server: str, name: str, kind: int) -> list[str]:
     """The addresses that a server has for a name. Raises NoAnswer."""
     number = os.urandom(2)
     labels = b"".join(bytes([len(label)]) + label.encode() for label in name.rstrip(".").split("."))
@@ -157,7 +157,7 @@ def asked(server: str, name: str, kind: int) -> List[str]:
     raise NoAnswer(f"{server} does not answer for {name}")
 
 
-def addresses(answer: bytes, at: int, kind: int, server: str) -> List[str]:
+def addresses(answer: bytes, at: int, kind: int, server: str) -> list[str]:
     """Those of an answer whose records begin `at`. Raises NoAnswer."""
     flags, _, count = struct.unpack_from(">3H", answer, 2)
     if flags & 15 not in (0, NO_SUCH_NAME):
@@ -180,7 +180,7 @@ def addresses(answer: bytes, at: int, kind: int, server: str) -> List[str]:
     return sorted(found)
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Could this host change the name?"""
     problems = []
     try:
@@ -201,5 +201,5 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Prob
     return problems
 
 
-def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> List[Problem]:
+def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
     return preflight(host, p, known)

@@ -5,7 +5,7 @@ from each host. Who sees what is in each host's own configuration, and so it is 
 """
 import re
 import time
-from typing import Annotated, Dict, List, Mapping, NamedTuple, Optional, Sequence, Set, Tuple
+from typing import Annotated, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.fields import Field, Fmri, Word, strangers
 from sundog.errors import ConfigProblem, SundogError
@@ -76,7 +76,7 @@ class Volume(Field):
         return units.VOLUMES[0] + self
 
     @property
-    def beneath(self) -> Tuple[Tuple[str, str], ...]:
+    def beneath(self) -> tuple[tuple[str, str], ...]:
         return (("pool", self.partition("/")[0]),)
 
 
@@ -87,8 +87,8 @@ class Sync(Word):
 
 class Params(NamedTuple):
     target: Annotated[TargetName, "its name, the same on each host"]
-    volumes: Annotated[Tuple[Volume, ...], "what it serves, as logical units 0, 1, …"]
-    initiators: Annotated[Optional[Tuple[IscsiName, ...]], "who sees them", "every initiator"] = None
+    volumes: Annotated[tuple[Volume, ...], "what it serves, as logical units 0, 1, …"]
+    initiators: Annotated[Optional[tuple[IscsiName, ...]], "who sees them", "every initiator"] = None
     sync: Annotated[Optional[Sync], "`always`: a write is on disk before it is confirmed; `standard`: it may be cached",
                     "`always`"] = None
 
@@ -154,7 +154,7 @@ def start(host: Host, p: Params, permit: Permit) -> None:
     change(host.run, STMFADM, "online-target", p.target)
 
 
-def in_other_groups(host: Host, p: Params) -> List[Problem]:
+def in_other_groups(host: Host, p: Params) -> list[Problem]:
     """A name is in one group only. To add it to a second one "already exists" too, and its views show nothing."""
     return [Problem(f"{name} is in COMSTAR's group {group} on this host, and needs one of its own",
                     f"stmfadm remove-{kind}-member -g {group} {name}")
@@ -182,14 +182,14 @@ def set_sync(host: Host, p: Params) -> None:
             change(host.run, zfs.ZFS, "set", f"sync={wanted}", volume)
 
 
-def views(host: Host, unit: str) -> Dict[str, View]:
+def views(host: Host, unit: str) -> dict[str, View]:
     """By the number of their entry. For a unit without any the command fails."""
     listed = host.run([STMFADM, "list-view", "-l", unit], timeout_s=units.LOOK_S).out
     found = re.findall(r"View Entry: *(\d+)\s+Host group *: (.*)\s+Target group *: (.*)\s+LUN *: (.*)", listed, re.I)
     return {entry: View(*view) for entry, *view in found}
 
 
-def wanted_views(p: Params, number: int) -> Set[View]:
+def wanted_views(p: Params, number: int) -> set[View]:
     return {View(one, p.target, str(number)) for one in (("All",) if p.initiators is None else p.initiators)}
 
 
@@ -242,7 +242,7 @@ def probe(host: Host, p: Params) -> State:
     return State(Condition.ONLINE, f"{p.target} is online")
 
 
-def known(host: Host, p: Params) -> Dict[str, str]:
+def known(host: Host, p: Params) -> dict[str, str]:
     """The GUIDs by which initiators know the volumes."""
     served = units.served(host.run)
     return {thing(volume): served[volume] for volume in p.volumes if volume in served}
@@ -264,7 +264,7 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
     return Activity(f"volume {volume} is served by COMSTAR", f"stmfadm delete-lu {served[volume]}", adoptable=True)
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Has this host COMSTAR, with its iSCSI part, and are the names free?"""
     there = smf.states(host.run, *SERVICES)
     lacking = [Problem(f"this host has no {one}", "pkg install storage-server, or network/iscsi/target")
@@ -272,7 +272,7 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Prob
     return lacking or (in_other_groups(host, p) if runs(host) else [])
 
 
-def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> List[Problem]:
+def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
     return preflight(host, p, known)
 
 

@@ -5,7 +5,7 @@ it: so a process of its own looks, and unmounts.
 """
 import re
 import sys
-from typing import Annotated, List, Mapping, NamedTuple, Optional
+from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import Field
 from sundog.kinds import MOVE, Condition, Permit, Problem, State
@@ -94,16 +94,16 @@ def port(p: Params) -> str:
     return named[1] if named else "2049"
 
 
-def holders(host: Host, p: Params) -> List[str]:
+def holders(host: Host, p: Params) -> list[str]:
     return mounting.holders(host, p.mountpoint)
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Is the place free, and would the server be reached from here?"""
     return mounting.left_here(host, p.source, p.mountpoint) + prerequisites(host, p, known, {})
 
 
-def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> List[Problem]:
+def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
     if reaches(host, p):
         return []
     return [Problem(f"this host does not reach {p.source.server}, port {port(p)}",

@@ -5,7 +5,7 @@ What a server knows of them is in /var/nfs. It is kept beside the folder as well
 when that begins (nfs4_state.c, rfs4_ss_init; nfsd.c); one that runs already is begun anew for it.
 """
 import contextlib
-from typing import Annotated, ContextManager, List, Mapping, NamedTuple, Optional
+from typing import Annotated, ContextManager, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import AbsPath, Fmri
 from sundog.errors import SundogError
@@ -138,7 +138,7 @@ def begin_anew(host: Host) -> None:
     share_again(host, before)
 
 
-def share_again(host: Host, before: List[shares.Share]) -> None:
+def share_again(host: Host, before: list[shares.Share]) -> None:
     """One that fails keeps neither the others nor the server away."""
     for one in before:
         if sharing.found("nfs", one.place) is None:
@@ -181,5 +181,5 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
     return Activity(f"{p.path} is shared by NFS", f"unshare -F nfs {p.path}", adoptable=True)
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     return sharing.lacking(host, SERVER, "service/file-system/nfs")

@@ -1,7 +1,7 @@
 """service: an SMF service of the host itself, which the group switches on and off."""
 import contextlib
 import time
-from typing import Annotated, List, Mapping, NamedTuple, Optional
+from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import Fmri
 from sundog.errors import ConfigProblem, SundogError
@@ -144,7 +144,7 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
     return Activity(f"service {p.fmri} is {present.state}", f"svcadm disable {p.fmri}", adoptable=not lasting)
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Is the service there, and will the host not start it on its own?"""
     present = smf.states(host.run, p.fmri).get(p.fmri)
     if present is None:

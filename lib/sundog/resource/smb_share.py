@@ -3,7 +3,7 @@
 The server and its place in a domain belong to each host. Clients come back by themselves after a move; files that they
 had open are to be opened again.
 """
-from typing import Annotated, List, Mapping, NamedTuple, Optional
+from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import Field, Fmri
 from sundog.errors import ConfigProblem
@@ -115,5 +115,5 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
     return Activity(f"{p.path} is shared by SMB", f"unshare -F smb {p.path}", adoptable=True)
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     return sharing.lacking(host, SERVER, "service/file-system/smb")

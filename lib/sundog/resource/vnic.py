@@ -2,7 +2,7 @@
 
 With a MAC address of its own clients need not learn another one after a move; so it may be up on one host only.
 """
-from typing import Annotated, Dict, List, Mapping, NamedTuple, Optional
+from typing import Annotated, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import Field, strangers
 from sundog.errors import ConfigProblem, SundogError
@@ -122,7 +122,7 @@ def dladm(host: Host, *words: str) -> Done:
     return host.run([DLADM, *words], timeout_s=LOOK_S)
 
 
-def links(host: Host) -> Dict[str, Link]:
+def links(host: Host) -> dict[str, Link]:
     """All links of the host. Raises CommandFailed."""
     done = dladm(host, "show-link", "-p", "-o", "link,class,state,over")
     if not done.ok:
@@ -149,7 +149,7 @@ def probe(host: Host, p: Params) -> State:
     return State(Condition.ONLINE, f"{p.vnic} is over {p.over}")
 
 
-def holders(host: Host, p: Params, everybody: bool = False) -> List[str]:
+def holders(host: Host, p: Params, everybody: bool = False) -> list[str]:
     """The addresses that are on it yet; `everybody`: those of the cluster, which go before it, too."""
     there = [one for one in ipadm.addresses(host.run) if one.interface == p.vnic and one.address
              and one.name != f"{p.vnic}/linklocal"]     # it came with an IPv6 address, and goes with the interface
@@ -157,7 +157,7 @@ def holders(host: Host, p: Params, everybody: bool = False) -> List[str]:
             if everybody or not one.name.endswith(f"/{label(one.address)}")]
 
 
-def brings(host: Host, p: Params) -> Dict[str, str]:
+def brings(host: Host, p: Params) -> dict[str, str]:
     """Its link, which a zone of the group may have its network on."""
     from sundog.resource.parts import zoneneeds
     return {zoneneeds.link(p.vnic): p.over}
@@ -171,7 +171,7 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
     return Activity(f"VNIC {p.vnic} exists", f"dladm delete-vnic {p.vnic}", adoptable=True)
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Is there a link for it that works, and is its name free?"""
     there = links(host)
     if p.vnic in there:
@@ -180,7 +180,7 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Prob
     return prerequisites(host, p, known, {})
 
 
-def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> List[Problem]:
+def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
     """Is there a link for it that works?"""
     there = links(host)
     if p.over not in there:

@@ -1,7 +1,7 @@
 """zone: a non-global zone that moves with its pool. Its configuration travels in the cluster's own."""
 import os
 import time
-from typing import Annotated, ContextManager, Dict, List, Mapping, NamedTuple, Optional
+from typing import Annotated, ContextManager, Mapping, NamedTuple, Optional
 
 from sundog.config.fields import ZoneName
 from sundog.errors import ConfigProblem, SundogError
@@ -112,7 +112,7 @@ def wanted(p: Params) -> Optional[str]:
     return None if text is None else zonefile.normalized(text)
 
 
-def versions(p: Params) -> List[str]:
+def versions(p: Params) -> list[str]:
     """The text of the zone's file, and the text that this host's zone was configured from."""
     return [text for text in (wanted(p), zonefile.text_of(os.path.join(CONFIGURED, p.zone))) if text]
 
@@ -342,14 +342,14 @@ def second_look(host: Host, p: Params) -> State:
     return State(Condition.FAILED, f"zone {p.zone} does not answer: zlogin {p.zone} svcs")
 
 
-def holders(host: Host, p: Params) -> List[str]:
+def holders(host: Host, p: Params) -> list[str]:
     """Who of the host itself uses the zone's files."""
     from sundog.resource.parts import holding
     found = zones.zones(host.run).get(p.zone)
     return [] if found is None else holding.processes(host, holding.below(host, found.path))
 
 
-def known(host: Host, p: Params) -> Dict[str, str]:
+def known(host: Host, p: Params) -> dict[str, str]:
     """What it needs of a host beside its pool, if it runs here."""
     from sundog.resource.parts import zoneneeds
     found = zones.zones(host.run).get(p.zone)
@@ -358,7 +358,7 @@ def known(host: Host, p: Params) -> Dict[str, str]:
     return {zoneneeds.thing(p.zone): zoneneeds.told(host, found, zonefile.text_of(carried(p)) or "")}
 
 
-def brings(host: Host, p: Params) -> Dict[str, str]:
+def brings(host: Host, p: Params) -> dict[str, str]:
     """The ip-type that it would have here, on which depends what its address needs of the host."""
     from sundog.resource.parts import zoneaddress
     found = zones.zones(host.run).get(p.zone)
@@ -368,7 +368,7 @@ def brings(host: Host, p: Params) -> Dict[str, str]:
     return {zoneaddress.stack(p.zone): kind or ("exclusive" if is_solaris(host.run) else "shared")}
 
 
-def links_down(host: Host, p: Params) -> List[str]:
+def links_down(host: Host, p: Params) -> list[str]:
     """The links of this host that the zone's network is on, and that are down. Raises CommandFailed."""
     from sundog.resource import vnic
     wanted = zonefile.links(zonefile.text_of(carried(p)) or "")
@@ -376,12 +376,12 @@ def links_down(host: Host, p: Params) -> List[str]:
     return [name for name in wanted if name in present and present[name].state == "down"]
 
 
-def lacks(p: Params, files: Mapping[str, str]) -> List[Problem]:
+def lacks(p: Params, files: Mapping[str, str]) -> list[Problem]:
     problem = brand_problem(p.zone, files.get(p.config, ""))
     return [problem] if problem is not None else []
 
 
-def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> List[Problem]:
+def prerequisites(host: Host, p: Params, known: Mapping[str, str], files: Mapping[str, str]) -> list[Problem]:
     """The zone's new file, the links that it names, and a zone of its name that was made by hand."""
     from sundog.resource.parts import zoneneeds
     text = zonefile.normalized(files[p.config])
@@ -422,7 +422,7 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
     return Activity(f"zone {p.zone} is {found.state}", f"zoneadm -z {p.zone} halt", adoptable=found.state == "running")
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Could the zone be configured and attached here, and will the host leave it alone?"""
     from sundog.resource.parts import zoneneeds
     text = zonefile.text_of(carried(p))

@@ -5,7 +5,7 @@ A pool with a mirror is not imported from stale devices alone (parts/poolcheck.p
 """
 import contextlib
 import time
-from typing import TYPE_CHECKING, Annotated, Dict, List, Mapping, NamedTuple, Optional, Sequence
+from typing import TYPE_CHECKING, Annotated, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.fields import PoolName
 from sundog.errors import ConfigProblem, SundogError
@@ -241,7 +241,7 @@ def second_look(host: Host, p: Params) -> State:
     return State(Condition.ONLINE, "zpool does not answer, and the disks can be read")
 
 
-def known(host: Host, p: Params) -> Dict[str, str]:
+def known(host: Host, p: Params) -> dict[str, str]:
     """The GUID of the pool, if it is imported here. Notes where its disks are and where it is mounted, for later."""
     from sundog.resource.parts import poolkeys
     here = zpool.pools(host.run).get(p.pool)
@@ -259,7 +259,7 @@ def is_other(host: Host, p: Params, known: Mapping[str, str]) -> bool:
     return here is not None and here.guid not in ("", known.get(thing(p), here.guid))
 
 
-def holders(host: Host, p: Params, everybody: bool = False) -> List[str]:
+def holders(host: Host, p: Params, everybody: bool = False) -> list[str]:
     """Who uses the pool's file systems, and what is mounted in them; `everybody`: the cluster's own, too."""
     from sundog.resource.parts import holding
     places = holding.of_pool(host, p.pool)
@@ -281,7 +281,7 @@ def activity(host: Host, p: Params, known: Mapping[str, str]) -> Optional[Activi
     return None
 
 
-def how_imported(host: Host, p: Params, name: str, health: str, known: Mapping[str, str]) -> List[str]:
+def how_imported(host: Host, p: Params, name: str, health: str, known: Mapping[str, str]) -> list[str]:
     """What keeps a start from adopting the pool that is imported as `name`. Raises SundogError."""
     renamed = [f"as {name}"] if name != p.pool else []
     if health not in WORKING:
@@ -291,7 +291,7 @@ def how_imported(host: Host, p: Params, name: str, health: str, known: Mapping[s
     return ["from stale devices alone"] if check is not None and check.judge_imported().stale else unusual
 
 
-def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Problem]:
+def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> list[Problem]:
     """Is the group's own pool to be seen from here, and would this host be known by its own hostid?"""
     from sundog.resource.parts import poolkeys
     problems = [*poolkeys.problems(p.pool, known)]
@@ -320,7 +320,7 @@ def preflight(host: Host, p: Params, known: Mapping[str, str] = {}) -> List[Prob
     return [*problems, *unseen(p, listed, known.get(thing(p), "")), *taken(host, p, known.get(thing(p), ""))]
 
 
-def unseen(p: Params, listed: Sequence[zpool.Importable], guid: str) -> List[Problem]:
+def unseen(p: Params, listed: Sequence[zpool.Importable], guid: str) -> list[Problem]:
     """What is wrong with the pool as `zpool import` lists it. Notes its disks."""
     named = [one for one in listed if one.name == p.pool]
     mine = [one for one in listed if one.guid == guid] if guid else named
@@ -350,7 +350,7 @@ def unseen(p: Params, listed: Sequence[zpool.Importable], guid: str) -> List[Pro
     return []
 
 
-def taken(host: Host, p: Params, guid: str) -> List[Problem]:
+def taken(host: Host, p: Params, guid: str) -> list[Problem]:
     """Is something in the places where the pool was mounted on this host?"""
     problems = []
     for place in pooldisks.mounts(guid):

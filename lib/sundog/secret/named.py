@@ -1,13 +1,13 @@
 """The files of a host that a configuration names: passwords, keys and certificates."""
 from dataclasses import fields, is_dataclass
-from typing import Any, Iterator, List, Mapping, Optional, Tuple
+from typing import Any, Iterator, Mapping, Optional
 
 from sundog.config.install import DIRECTORY
 from sundog.config.model import Cluster, Monitor
 from sundog.errors import ConfigProblem
 
 
-def settings(value: Any, key: str = "", zone: str = "") -> Iterator[Tuple[str, str, str]]:
+def settings(value: Any, key: str = "", zone: str = "") -> Iterator[tuple[str, str, str]]:
     """Key, text and zone of each setting below `value`. Items of a list or mapping have its key.
 
     The zone is that in which a monitor runs, else "".
@@ -27,7 +27,7 @@ def is_credential(key: str, text: str) -> bool:
     return text.startswith("/") and (key.endswith(("_file", "certificate")) or key == "secrets")
 
 
-def credential_files(cluster: Cluster) -> List[str]:
+def credential_files(cluster: Cluster) -> list[str]:
     """The paths of all of them, the cluster key included."""
     return list(dict.fromkeys(str(text) for key, text, _ in settings(cluster) if is_credential(key, text)))
 

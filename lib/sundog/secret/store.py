@@ -11,7 +11,7 @@ import os
 import stat
 import threading
 import time
-from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Tuple
+from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.config.install import DIRECTORY, PRIVATE, beside, sync_directory, to_look_at, write_whole
 from sundog.errors import ConfigProblem, SundogError
@@ -58,7 +58,7 @@ def _digest(salt: str, value: str) -> str:
     return hashlib.sha256(f"{salt}{value}".encode(errors="replace")).hexdigest()
 
 
-def parse_versions(plain: Any) -> Dict[str, Version]:
+def parse_versions(plain: Any) -> dict[str, Version]:
     """Name -> version, from their JSON form. Raises SundogError."""
     if not isinstance(plain, dict):
         raise SundogError("the list of secrets is malformed")
@@ -68,7 +68,7 @@ def parse_versions(plain: Any) -> Dict[str, Version]:
     return {name: Version(*fields) for name, fields in plain.items()}
 
 
-def parse_updates(plain: Any) -> Dict[str, Update]:
+def parse_updates(plain: Any) -> dict[str, Update]:
     """Name -> update, from their JSON form. Raises SundogError."""
     if not isinstance(plain, dict) or not all(isinstance(pair, list) and len(pair) == 2 for pair in plain.values()):
         raise SundogError("the list of secrets is malformed")
@@ -93,7 +93,7 @@ class SecretStore:
     def path(self, name: str) -> str:
         return os.path.join(self.etc, name)
 
-    def versions(self) -> Dict[str, Version]:
+    def versions(self) -> dict[str, Version]:
         try:
             with open(self._index, "rb") as file:
                 return parse_versions(json.load(file))
@@ -105,11 +105,11 @@ class SecretStore:
             raise SundogError(f"{self._index} is damaged",
                               "remove it; the other nodes send their secrets again") from None
 
-    def states(self) -> Dict[str, Tuple[Version, str]]:
+    def states(self) -> dict[str, tuple[Version, str]]:
         with self._lock:
             return {name: (version, self._inspect(name, version)[0]) for name, version in self.versions().items()}
 
-    def _inspect(self, name: str, version: Version) -> Tuple[str, Optional[str]]:
+    def _inspect(self, name: str, version: Version) -> tuple[str, Optional[str]]:
         """The state of the file, and its text if that is the version's value."""
         if not version.digest:
             return REMOVED, None
@@ -126,20 +126,20 @@ class SecretStore:
         is_private = about.st_uid == os.geteuid() and not stat.S_IMODE(about.st_mode) & 0o077
         return OK if is_private else MODIFIED, text
 
-    def updates(self) -> Dict[str, Update]:
+    def updates(self) -> dict[str, Update]:
         """What this host can pass on: its removals, and the values that it has unchanged."""
         with self._lock:
             found = {name: Update(version, self._inspect(name, version)[1])
                      for name, version in self.versions().items()}
         return {name: update for name, update in found.items() if update.value or not update.version.digest}
 
-    def wanted(self, offered: Mapping[str, Version]) -> List[str]:
+    def wanted(self, offered: Mapping[str, Version]) -> list[str]:
         """The offered secrets that are newer than this host's, or whose file it has lost."""
         states = self.states()
         return [name for name, version in offered.items()
                 if name not in states or version > states[name][0] or states[name] == (version, MISSING)]
 
-    def apply(self, updates: Mapping[str, Update]) -> List[str]:
+    def apply(self, updates: Mapping[str, Update]) -> list[str]:
         """Store the updates that are wanted here, and return their names."""
         with self._lock:
             names = self.wanted({name: update.version for name, update in updates.items()})

@@ -1,10 +1,9 @@
 """Lines of fields as zoneadm and ipadm print them for programs: ':' separates, a backslash takes the next as it is."""
-from typing import List
 
 
-def fields(line: str) -> List[str]:
+def fields(line: str) -> list[str]:
     """The fields of one line, without their backslashes."""
-    found: List[str] = []
+    found: list[str] = []
     field = ""
     rest = iter(line)
     for char in rest:

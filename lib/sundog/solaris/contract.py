@@ -7,7 +7,7 @@ import os
 import signal
 import time
 from functools import lru_cache
-from typing import Collection, Dict, List, NamedTuple, Sequence, Tuple
+from typing import Collection, NamedTuple, Sequence
 
 from sundog.errors import SundogError
 from sundog.solaris.run import CommandFailed, Run
@@ -27,7 +27,7 @@ class NotEnded(SundogError):
 class Contract(NamedTuple):
     zone: bool                          # is it of another zone?
     fmri: str
-    members: Tuple[int, ...]
+    members: tuple[int, ...]
     method: str = ""                    # which one has begun it: "start", "stop"
 
 
@@ -80,7 +80,7 @@ def exists(pid: int) -> bool:
         return True
 
 
-def left(run: Run, fmri: str, number: int = 0) -> List[int]:
+def left(run: Run, fmri: str, number: int = 0) -> list[int]:
     """The pids of those that run yet of all that methods of this instance have begun, but this process.
 
     Each gets the signal `number`; 0 is none. Raises CommandFailed.
@@ -99,17 +99,17 @@ def go_on(run: Run, fmris: Collection[str]) -> None:
                 _signal(pid, signal.SIGCONT)
 
 
-def members(run: Run, fmri: str) -> List[int]:
+def members(run: Run, fmri: str) -> list[int]:
     """The pids of all that is in contracts of an instance. Raises CommandFailed."""
     return [pid for one in contracts(run) if one.fmri == fmri and not one.zone for pid in one.members]
 
 
-def owners(run: Run) -> Dict[int, str]:
+def owners(run: Run) -> dict[int, str]:
     """Pid -> the instance of this zone whose methods have begun it; "" for others. Raises CommandFailed."""
     return {pid: "" if one.zone else one.fmri for one in contracts(run) for pid in one.members}
 
 
-def stopped(run: Run, fmri: str) -> Tuple[int, ...]:
+def stopped(run: Run, fmri: str) -> tuple[int, ...]:
     """The processes of an instance, if each one is stopped, by a signal or a debugger. Raises CommandFailed."""
     pids = members(run, fmri)
     if not pids:
@@ -123,7 +123,7 @@ def stopped(run: Run, fmri: str) -> Tuple[int, ...]:
 
 
 @lru_cache(2)                           # a monitor reads one answer for each of hundreds of instances
-def _states(text: str) -> Dict[str, str]:
+def _states(text: str) -> dict[str, str]:
     return dict(line.split()[:2] for line in text.splitlines() if len(line.split()) > 1)
 
 
@@ -131,7 +131,7 @@ def halted(pids: Sequence[int]) -> str:
     return f"all its processes are stopped, by a signal or a debugger: {' '.join(map(str, pids))}"
 
 
-def contracts(run: Run) -> List[Contract]:
+def contracts(run: Run) -> list[Contract]:
     """All process contracts, those of the zones too. Raises CommandFailed."""
     done = run([CTSTAT, "-v", "-t", "process"], timeout_s=LOOK_S)
     if not done.ok:
@@ -140,8 +140,8 @@ def contracts(run: Run) -> List[Contract]:
 
 
 @lru_cache(2)
-def _listed(text: str) -> List[Contract]:
-    found: List[Contract] = []
+def _listed(text: str) -> list[Contract]:
+    found: list[Contract] = []
     for line in text.splitlines():
         key, _, value = line.strip().partition(":")
         row = line.split()

@@ -7,14 +7,14 @@ import contextlib
 import errno
 import fcntl
 import os
-from typing import BinaryIO, Dict, Iterator, List
+from typing import BinaryIO, Iterator
 
 from sundog.errors import ConfigProblem
 
 _TAKEN = (errno.EACCES, errno.EAGAIN)
 #: On Solaris flock is made of fcntl locks. They belong to the process: they do not keep its threads apart, and closing
 #: any descriptor of the file releases them. So only the thread that has the file's lock here may open the file.
-_thread_locks: Dict[str, "_thread.LockType"] = {}
+_thread_locks: dict[str, "_thread.LockType"] = {}
 #: Held while `is_locked` has a file open.
 _testing = _thread.allocate_lock()
 
@@ -27,7 +27,7 @@ class OnlyOne:
     """
 
     def __init__(self, path: str, taken: str, remedy: str, earlier: str = "") -> None:
-        self._files: List[BinaryIO] = []
+        self._files: list[BinaryIO] = []
         try:
             self._lock(os.open(path, os.O_RDWR | os.O_CREAT, 0o600), fcntl.LOCK_EX, taken, remedy)
             if earlier and os.path.exists(earlier):

@@ -12,7 +12,7 @@ import os
 import pwd
 import signal
 import sys
-from typing import Any, List, Sequence
+from typing import Any, Sequence
 
 SERVICE = b"sundog"
 #: As a shell says of a command that cannot be executed.
@@ -44,7 +44,7 @@ def set_credentials(user: str) -> None:
     """Raises CredentialsRefused, OSError."""
     pam = ctypes.CDLL("libpam.so.1", ctypes.RTLD_GLOBAL)
     pam.pam_strerror.restype = ctypes.c_char_p
-    reasons: List[bytes] = []
+    reasons: list[bytes] = []
 
     def converse(count: int, messages: Any, responses: Any, argument: Any) -> int:
         received = [messages[0][index] for index in range(count)]        # Solaris passes a pointer to an array

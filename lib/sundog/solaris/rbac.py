@@ -4,7 +4,7 @@ import re
 import socket
 import struct
 import sys
-from typing import Any, Dict, List, Mapping, Optional, Sequence
+from typing import Any, Mapping, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.solaris.run import CommandFailed, Run
@@ -45,7 +45,7 @@ def ucred_uid(libc: Any, descriptor: int) -> Optional[int]:
     return uid & 0xFFFFFFFF if uid != -1 and zone == libc.getzoneid() else None
 
 
-def authorisations(run: Run, user: str) -> List[str]:
+def authorisations(run: Run, user: str) -> list[str]:
     """All that the user holds, also by profiles and name services. Raises SundogError."""
     # Solaris 11 takes these words for subcommands, and 'auths list' would tell root's own.
     if not is_user_name(user) or user in ("list", "info", "check", "add", "modify", "remove", "help"):
@@ -58,14 +58,14 @@ def authorisations(run: Run, user: str) -> List[str]:
     raise CommandFailed(done)
 
 
-def all_attributes(path: str = USER_ATTR) -> Dict[str, Dict[str, str]]:
+def all_attributes(path: str = USER_ATTR) -> dict[str, dict[str, str]]:
     """User -> the attributes on that user's line of user_attr(5). Raises SundogError."""
     try:
         with open(path, encoding="utf-8", errors="replace") as file:
             lines = file.read().replace("\\\n", "").splitlines()
     except OSError as error:
         raise SundogError(f"{path}: {error.strerror}") from None
-    found: Dict[str, Dict[str, str]] = {}
+    found: dict[str, dict[str, str]] = {}
     for fields in (line.split(":", 4) for line in lines):
         if len(fields) == 5:
             pairs = (pair.partition("=") for pair in fields[4].split(";"))
@@ -73,12 +73,12 @@ def all_attributes(path: str = USER_ATTR) -> Dict[str, Dict[str, str]]:
     return found
 
 
-def own_attributes(user: str, path: str = USER_ATTR) -> Dict[str, str]:
+def own_attributes(user: str, path: str = USER_ATTR) -> dict[str, str]:
     """The user's line of user_attr(5). Raises SundogError."""
     return all_attributes(path).get(user, {})
 
 
-def items(attributes: Mapping[str, str], key: str) -> List[str]:
+def items(attributes: Mapping[str, str], key: str) -> list[str]:
     """The entries of an attribute that is a list."""
     return [one.strip() for one in attributes.get(key, "").split(",") if one.strip()]
 

@@ -1,6 +1,6 @@
 """Which release of its system a host runs, as far as `uname -v` tells one from a later one."""
 import re
-from typing import Optional, Tuple
+from typing import Optional
 
 from sundog.solaris.run import CommandFailed, Run
 
@@ -30,7 +30,7 @@ def is_later(one: str, other: str) -> bool:
     return mine is not None and others is not None and mine[0] == others[0] and mine[1] > others[1]
 
 
-def _numbers(text: str) -> Optional[Tuple[int, Tuple[int, ...]]]:
+def _numbers(text: str) -> Optional[tuple[int, tuple[int, ...]]]:
     """What kind of release it is, and its numbers."""
     for kind, pattern in enumerate(_KINDS):
         found = pattern.match(text)

@@ -8,7 +8,7 @@ import os
 import select
 import signal
 import time
-from typing import Callable, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
+from typing import Callable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.solaris import process, unended
@@ -26,7 +26,7 @@ KEPT_BYTES = 4096
 
 class Done(NamedTuple):
     """What came of a command. `rc` is its exit status, or minus the signal that ended it."""
-    argv: Tuple[str, ...]
+    argv: tuple[str, ...]
     rc: int
     out: str
     err: str
@@ -98,7 +98,7 @@ def begin(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None,
     """The same in two steps: what comes back waits for it, and is to be called once."""
     began = time.monotonic()
     _refuse_to_pile_up(argv)
-    ends: List[int] = []
+    ends: list[int] = []
     try:
         for _ in range(2 if input is None else 3):
             ends += os.pipe()
@@ -148,7 +148,7 @@ def spawn(argv: Sequence[str], stdin: Optional[int], out: int, err: int,
 class Conversation:
     """The pipes to a running command, until it has ended."""
 
-    def __init__(self, pid: int, argv: Sequence[str], heard: Dict[int, List[bytes]], feed: Optional[int],
+    def __init__(self, pid: int, argv: Sequence[str], heard: dict[int, list[bytes]], feed: Optional[int],
                  text: bytes, over: Callable[[], bool], most: Optional[int] = None) -> None:
         self.pid = pid
         self.argv = argv

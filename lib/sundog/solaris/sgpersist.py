@@ -5,7 +5,7 @@ Blocks; durations are seconds. Words and exit statuses as sg3_utils 1.46 has the
 import errno
 import os
 import re
-from typing import FrozenSet, NamedTuple, Optional
+from typing import NamedTuple, Optional
 
 from sundog.errors import SundogError
 from sundog.solaris.run import Done, Run, run
@@ -76,7 +76,7 @@ class Disk:
         return Abilities(not masked or f"{REGISTRANTS_ONLY}: 1" in said,
                          "Persist Through Power Loss Capable(PTPL_C): 1" in said)
 
-    def keys(self, within_s: float) -> FrozenSet[int]:
+    def keys(self, within_s: float) -> frozenset[int]:
         """The keys that are registered, of every initiator."""
         done = self._ask(within_s, "--in", "--read-keys")
         found = frozenset(int(digits, 16) for digits in _KEY.findall(done.out))

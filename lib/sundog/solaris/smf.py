@@ -1,7 +1,7 @@
 """SMF through svcs(1), svcadm(8), svcprop(1) and svccfg(8). Acts and reads; never waits for a state."""
 import os
 from functools import lru_cache
-from typing import Dict, List, NamedTuple, Sequence
+from typing import NamedTuple, Sequence
 
 from sundog.solaris.run import CommandFailed, Run
 
@@ -54,12 +54,12 @@ _NOTED = {"state": "state", "next_state": "next_state", "auxiliary_state": "reas
           "start_pid": "start_pid"}
 
 
-def restarter(run: Run, fmris: Sequence[str]) -> Dict[str, Restarter]:
+def restarter(run: Run, fmris: Sequence[str]) -> dict[str, Restarter]:
     """By one svcprop; an instance that does not exist is left out. Raises CommandFailed."""
     done = run([SVCPROP, "-f", "-p", "restarter", *fmris], timeout_s=PATIENCE_S)
     if not done.ok and not done.out:
         raise CommandFailed(done)
-    found: Dict[str, Dict[str, str]] = {}
+    found: dict[str, dict[str, str]] = {}
     for row in (line.split(None, 2) for line in done.out.splitlines()):
         fmri, _, name = row[0].partition("/:properties/restarter/") if len(row) == 3 else ("", "", "")
         if name in _NOTED:
@@ -67,7 +67,7 @@ def restarter(run: Run, fmris: Sequence[str]) -> Dict[str, Restarter]:
     return {fmri: Restarter(**noted) for fmri, noted in found.items()}
 
 
-def states(run: Run, *patterns: str) -> Dict[str, Seen]:
+def states(run: Run, *patterns: str) -> dict[str, Seen]:
     """FMRI -> state of every instance that one of `patterns` names, by one svcs. Raises CommandFailed.
 
     A pattern that matches nothing is no error: a host without any group has no instances.
@@ -79,7 +79,7 @@ def states(run: Run, *patterns: str) -> Dict[str, Seen]:
 
 
 @lru_cache(2)                           # a monitor reads one answer for each of hundreds of resources
-def _seen(text: str) -> Dict[str, Seen]:
+def _seen(text: str) -> dict[str, Seen]:
     rows = (line.split() for line in text.splitlines())
     return {row[2]: Seen(row[0].rstrip("*"), row[1]) for row in rows if len(row) == 3}
 
@@ -112,7 +112,7 @@ def enable_once(run: Run, fmri: str) -> None:
         configure(run, f"select {fmri.rpartition(':')[0]}\nsetprop sundog/begun = boolean: true\n")
 
 
-def act(run: Run, verb: str, options: List[str], fmris: Sequence[str]) -> None:
+def act(run: Run, verb: str, options: list[str], fmris: Sequence[str]) -> None:
     if not fmris:
         return
     done = run([SVCADM, verb, *options, *fmris], timeout_s=PATIENCE_S)
@@ -130,7 +130,7 @@ def values(run: Run, fmri: str, prop: str, *, current: bool = False) -> str:
     raise CommandFailed(done)
 
 
-def each(run: Run, prop: str, pattern: str) -> Dict[str, str]:
+def each(run: Run, prop: str, pattern: str) -> dict[str, str]:
     """FMRI -> a property of one value, of the instances that match and have it. Raises CommandFailed."""
     done = run([SVCPROP, "-f", "-p", prop, pattern], timeout_s=PATIENCE_S)
     if not done.ok and not done.out and "doesn't match any entities" not in done.err:
@@ -139,7 +139,7 @@ def each(run: Run, prop: str, pattern: str) -> Dict[str, str]:
 
 
 @lru_cache(2)
-def _valued(text: str) -> Dict[str, str]:
+def _valued(text: str) -> dict[str, str]:
     rows = (line.split(None, 2) for line in text.splitlines())          # FMRI/:properties/PG/PROP TYPE VALUE
     return {row[0].partition("/:properties/")[0]: unquoted(row[2]) for row in rows if len(row) == 3}
 

@@ -18,7 +18,7 @@ import socket
 import sys
 import threading
 import time
-from typing import Dict, Mapping, Optional, Sequence
+from typing import Mapping, Optional, Sequence
 
 from sundog.solaris import process, spawner_main, unlocked
 from sundog.solaris.log import log
@@ -48,7 +48,7 @@ class Spawner:
         self.pid = 0
         self._lock = threading.Lock()                   # for `pid` and `_control`
         self._control: Optional[socket.socket] = None
-        self._statuses: Dict[int, Optional[socket.socket]] = {}         # by pid; None: its spawner has died
+        self._statuses: dict[int, Optional[socket.socket]] = {}         # by pid; None: its spawner has died
         self._continued_at = 0.0
 
     def ensure_running(self) -> None:

@@ -1,6 +1,6 @@
 """Batches of svccfg(8) that create instances, with errors that name the subcommand that failed."""
 import re
-from typing import AbstractSet, Dict, List, Sequence, Set
+from typing import AbstractSet, Sequence
 
 from sundog.errors import SundogError
 from sundog.solaris import smf
@@ -46,7 +46,7 @@ def run_batch(run: Run, batch: str) -> str:
         raise BatchFailed(failed, batch) from failed
 
 
-def add_instances(run: Run, fmris: Sequence[str], existing: AbstractSet[str]) -> Dict[str, Set[str]]:
+def add_instances(run: Run, fmris: Sequence[str], existing: AbstractSet[str]) -> dict[str, set[str]]:
     """Add those that do not exist; FMRI -> the names of its own property groups. Raises SundogError.
 
     `existing` is what svcs showed, which may lack instances that an interrupted batch has left.
@@ -63,11 +63,11 @@ def add_instances(run: Run, fmris: Sequence[str], existing: AbstractSet[str]) ->
     return {fmri: set(_first_words(section)) for fmri, section in zip(fmris, sections)}
 
 
-def _instance_names(run: Run, service: str) -> List[str]:
+def _instance_names(run: Run, service: str) -> list[str]:
     return _first_words(run_batch(run, f"select {service}\nlist\n"))
 
 
-def _first_words(text: str) -> List[str]:
+def _first_words(text: str) -> list[str]:
     return [line.split()[0] for line in text.splitlines() if line.strip()]
 
 

@@ -3,12 +3,12 @@
 They were started by this process, so this list is one for the whole of it. Threads share it without a lock: a pid is
 taken out before it is waited for, so no two threads wait for the same one.
 """
-from typing import Dict, List, Sequence, Tuple
+from typing import Sequence
 
 from sundog.solaris import process
 
-_killed: Dict[int, Tuple[str, ...]] = {}
-_left: List[int] = []                   # those of them that nobody waits for any more
+_killed: dict[int, tuple[str, ...]] = {}
+_left: list[int] = []                   # those of them that nobody waits for any more
 
 
 def add(pid: int, argv: Sequence[str]) -> None:
@@ -26,13 +26,13 @@ def discard(pid: int) -> None:
     _killed.pop(pid, None)
 
 
-def same(argv: Sequence[str]) -> List[int]:
+def same(argv: Sequence[str]) -> list[int]:
     """The pids of those that are this command; one that has ended meanwhile is none of them."""
     _reap()
     return sorted(pid for pid, words in list(_killed.items()) if words == tuple(argv))
 
 
-def about(path: str) -> List[int]:
+def about(path: str) -> list[int]:
     """The pids of those that have this path among their words."""
     _reap()
     return sorted(pid for pid, words in list(_killed.items()) if path in words)

@@ -5,7 +5,7 @@ illumos, where the kernel itself stops the other threads for that long: daemons 
 """
 import ctypes
 import os
-from typing import Iterable, Mapping, Optional, Sequence, Tuple
+from typing import Iterable, Mapping, Optional, Sequence
 
 _LIBC = ctypes.CDLL(None)
 _ROOM = 1024                            # bytes, more than any of spawn.h's and signal.h's objects has
@@ -16,7 +16,7 @@ _SETSCHEDULER = 0x20
 
 
 def posix_spawn(path: str, argv: Sequence[str], environment: Mapping[str, str], *, ends: Sequence[Optional[int]],
-                sigdef: Iterable[int], scheduler: Optional[Tuple[int, os.sched_param]] = None) -> int:
+                sigdef: Iterable[int], scheduler: Optional[tuple[int, os.sched_param]] = None) -> int:
     """The pid of `path` in a process group of its own. Raises OSError.
 
     `ends`: what are its descriptors 0, 1, 2, …; None: /dev/null, to read.

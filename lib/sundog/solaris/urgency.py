@@ -4,9 +4,9 @@ Processes that are started from here on get the class that this one had before, 
 """
 import contextlib
 import os
-from typing import Any, Dict
+from typing import Any
 
-_inherited: Dict[str, Any] = {}
+_inherited: dict[str, Any] = {}
 
 
 def be_urgent() -> str:
@@ -23,7 +23,7 @@ def be_urgent() -> str:
     return ""
 
 
-def for_children() -> Dict[str, Any]:
+def for_children() -> dict[str, Any]:
     """What posix_spawn(3C) must be told, so that a child is no more urgent than others."""
     return dict(_inherited)
 

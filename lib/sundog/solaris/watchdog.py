@@ -1,7 +1,7 @@
 """A controller's watchdog as ipmitool(1) reaches it: where the command is, how it is called, what the host lacks."""
 import os
 import shutil
-from typing import List, Optional
+from typing import Optional
 
 from sundog.config.model import Watchdog
 
@@ -37,7 +37,7 @@ def unread(path: str) -> str:
     return ""
 
 
-def missing(watchdog: Watchdog) -> List[str]:
+def missing(watchdog: Watchdog) -> list[str]:
     """What this host lacks to reach its controller, as sentences."""
     lacks = []
     if program() is None:
@@ -58,7 +58,7 @@ def own(interface: str) -> str:
     return interface if interface in there or not there else there[0]
 
 
-def ipmitool(watchdog: Watchdog, node: str) -> List[str]:
+def ipmitool(watchdog: Watchdog, node: str) -> list[str]:
     """How ipmitool(1) is called for this node's controller, without the command.
 
     One try, as failfast tries again by itself.

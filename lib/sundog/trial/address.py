@@ -5,7 +5,7 @@ That network is an etherstub with two VNICs: one has the address, the other stan
 import glob
 import os
 import time
-from typing import List, Sequence
+from typing import Sequence
 
 from sundog.config.fields import Cidr
 from sundog.errors import ConfigProblem
@@ -84,7 +84,7 @@ class Address:
         if holders:
             raise TrialFailed(f"{cidr} is not free: {' and '.join(holders)} answers for it", FREE)
 
-    def answers(self, cidr: str) -> List[str]:
+    def answers(self, cidr: str) -> list[str]:
         """The MAC addresses of other machines that answer for it. Raises TrialFailed."""
         address = cidr.partition("/")[0]
         present = ipadm.addresses(self.host.run)
@@ -101,7 +101,7 @@ class Address:
                       and numeric(one.address)[0] == numeric(address)[0])
         return self.ask(interface, address, source)
 
-    def ask(self, interface: str, address: str, source: str) -> List[str]:
+    def ask(self, interface: str, address: str, source: str) -> list[str]:
         try:
             return neighbours.answering(self.host.run, interface, address, source=source)
         except OSError as error:
@@ -156,7 +156,7 @@ class Address:
             self.dladm("delete-etherstub", "-t", STUB)
         self.made.gone("network")
 
-    def links(self) -> List[str]:
+    def links(self) -> list[str]:
         done = self.host.run([DLADM, "show-link", "-p", "-o", "link"], timeout_s=LOOK_S)
         if not done.ok:
             raise CommandFailed(done)

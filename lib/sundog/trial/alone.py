@@ -1,6 +1,6 @@
 """The steps of a trial on one host: everything goes, and comes back to it."""
 from functools import partial
-from typing import List, NamedTuple, Tuple
+from typing import NamedTuple
 
 from sundog.trial.course import Host, Step, step
 
@@ -13,10 +13,10 @@ class Wanted(NamedTuple):
     install: str
     size: int
     address: str
-    coordinators: Tuple[str, ...] = ()  # the hosts whose coordinator the trial may use
+    coordinators: tuple[str, ...] = ()  # the hosts whose coordinator the trial may use
 
 
-def alone(here: Host, wanted: Wanted) -> List[Step]:
+def alone(here: Host, wanted: Wanted) -> list[Step]:
     do = partial(partial, here.do)
     return [
         *beginning(here, wanted),
@@ -41,7 +41,7 @@ def alone(here: Host, wanted: Wanted) -> List[Step]:
     ]
 
 
-def under_coordinator(host: Host, wanted: Wanted, where: str = "") -> List[Step]:
+def under_coordinator(host: Host, wanted: Wanted, where: str = "") -> list[Step]:
     """Run the stopped resources as a group under the host's coordinator, and leave them stopped."""
     if host.name not in wanted.coordinators:
         return []
@@ -64,7 +64,7 @@ def under_coordinator(host: Host, wanted: Wanted, where: str = "") -> List[Step]
     ]
 
 
-def beginning(here: Host, wanted: Wanted) -> List[Step]:
+def beginning(here: Host, wanted: Wanted) -> list[Step]:
     """Until the pool and the zone are up, as they would be in a cluster."""
     do = partial(partial, here.do)
     return [
@@ -79,7 +79,7 @@ def beginning(here: Host, wanted: Wanted) -> List[Step]:
     ]
 
 
-def address(here: Host, wanted: Wanted) -> List[Step]:
+def address(here: Host, wanted: Wanted) -> list[Step]:
     do = partial(partial, here.do)
     place = [step("address zone", "place the address into the zone", do("place"))] if wanted.brand else []
     if wanted.address:

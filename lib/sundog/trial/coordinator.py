@@ -9,7 +9,7 @@ import os
 import shutil
 import signal
 import time
-from typing import Any, Callable, Dict, List, Optional
+from typing import Any, Callable, Optional
 
 from sundog.config.install import BEFORE, DIRECTORY, FILE, TRAVELLING
 from sundog.errors import SundogError
@@ -75,14 +75,14 @@ def empty_configuration() -> str:
             "protection: {processes: {action: report}, root_disk: {action: report}, shutdown: 29m}\n")
 
 
-def entries(folder: str) -> List[str]:
+def entries(folder: str) -> list[str]:
     try:
         return [f"{folder}/{name}" for name in os.listdir(folder)]
     except FileNotFoundError:
         return []
 
 
-def removable_paths() -> List[str]:
+def removable_paths() -> list[str]:
     """Return the paths that exist now and that a coordinator may have made."""
     return [*(path for path in entries(DIRECTORY) if os.path.basename(path) in CONFIGURATION_FILES),
             *(path for path in entries(STATE) if os.path.basename(path) not in OTHER_STATE), *entries(RUN)]
@@ -198,7 +198,7 @@ class TrialCoordinator:
             self._collect_evidence()
             raise CommandFailed(done)
 
-    def _json(self, *words: str) -> Dict[str, Any]:
+    def _json(self, *words: str) -> dict[str, Any]:
         """Return the output of a `sundog` command as data; empty while the coordinator does not answer."""
         done = self.run([SUNDOG, *words, "--json"], timeout_s=SERVICE_TIMEOUT_S)
         try:
@@ -250,7 +250,7 @@ class TrialCoordinator:
             for path in filter(os.path.isfile, logs.out.splitlines()):
                 self.run(["/usr/bin/tail", "-20", path], timeout_s=SERVICE_TIMEOUT_S)
 
-    def _starts(self) -> List[int]:
+    def _starts(self) -> list[int]:
         with open(STARTS, encoding="ascii") as file:
             return [int(word) for word in file.read().split()]
 

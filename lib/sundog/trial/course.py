@@ -1,6 +1,6 @@
 """The steps of a trial, in their order, and what came of each."""
 import time
-from typing import Any, Callable, List, NamedTuple, Protocol, Sequence, Tuple
+from typing import Any, Callable, NamedTuple, Protocol, Sequence
 
 from sundog.errors import SundogError
 from sundog.solaris.run import Done
@@ -21,7 +21,7 @@ class Host(Protocol):
 
 
 #: The commands that have run since the last step, in their order, each with the host where it ran.
-Log = List[Tuple[str, Done]]
+Log = list[tuple[str, Done]]
 
 
 class Step(NamedTuple):
@@ -36,7 +36,7 @@ class Outcome(NamedTuple):
     verdict: str
     said: str                           # what was found, or what went wrong
     took_s: float
-    commands: Sequence[Tuple[str, Done]]
+    commands: Sequence[tuple[str, Done]]
     is_ended: bool = False              # the operator has ended the trial during this step
 
 
@@ -46,10 +46,10 @@ def step(things: str, text: str, *acts: Callable[[], Any]) -> Step:
 
 
 def carry_out(steps: Sequence[Step], hosts: Sequence[Host], log: Log,
-              tell: Callable[[Outcome], None]) -> List[Outcome]:
+              tell: Callable[[Outcome], None]) -> list[Outcome]:
     """One after the other. What has failed is taken away, so that the rest can go on without it."""
-    outcomes: List[Outcome] = []
-    failed: List[str] = []
+    outcomes: list[Outcome] = []
+    failed: list[str] = []
     ended = False
     for one in steps:
         begun = time.monotonic()

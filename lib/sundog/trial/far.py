@@ -11,7 +11,7 @@ import shlex
 import signal
 import subprocess
 import threading
-from typing import Any, Callable, Dict, List, Optional, Tuple
+from typing import Any, Callable, Optional
 
 from sundog.errors import SundogError
 from sundog.solaris.run import Done
@@ -62,7 +62,7 @@ class Far:
             raise TrialFailed(f"{self.host}: {answer['error']}", answer["remedy"], answer["said"])
         return answer["answer"]
 
-    def say(self, request: Dict[str, Any]) -> None:
+    def say(self, request: dict[str, Any]) -> None:
         assert self.process.stdin is not None
         try:
             self.process.stdin.write(json.dumps(request).encode() + b"\n")
@@ -104,7 +104,7 @@ class Served:
     def __init__(self, run: Recorder, player: Player) -> None:
         self.run = run
         self.player = player
-        self.requests: "queue.Queue[Optional[Dict[str, Any]]]" = queue.Queue()
+        self.requests: "queue.Queue[Optional[dict[str, Any]]]" = queue.Queue()
 
     def serve(self, source: int, target: int) -> None:
         """Until the connection ends; then nothing of the trial is left."""
@@ -137,7 +137,7 @@ class Served:
         self.run.end()
         self.requests.put(None)
 
-    def answer(self, request: Dict[str, Any]) -> Tuple[Dict[str, Any], List[Done]]:
+    def answer(self, request: dict[str, Any]) -> tuple[dict[str, Any], list[Done]]:
         try:
             answer = {"answer": self.player.do(request["do"], **request["given"])}
         except Ended:

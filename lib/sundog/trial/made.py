@@ -3,7 +3,7 @@ import contextlib
 import fcntl
 import json
 import os
-from typing import Dict, Optional
+from typing import Optional
 
 from sundog.errors import SundogError
 from sundog.resource import zone
@@ -27,7 +27,7 @@ class Made:
         self.folder = folder
         self.path = f"{folder}/made"
         self.lock: Optional[int] = None
-        self.things: Dict[str, str] = {}
+        self.things: dict[str, str] = {}
 
     def open(self) -> None:
         """Read the notes, and keep other trials away until `close`. Raises TrialFailed, OSError."""

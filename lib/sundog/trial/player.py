@@ -2,7 +2,7 @@
 import os
 import platform
 import shlex
-from typing import Any, Dict, List, Optional, Union
+from typing import Any, Optional, Union
 
 from sundog.errors import SundogError
 from sundog.resource.floating_ip import AddressInUse
@@ -34,7 +34,7 @@ class Player:
         self.coordinator = coordinator.TrialCoordinator(run, self.made)
         self.begun = False
         run.hopeless = lambda: self.stuck() is not None
-        self.things: Dict[str, Thing] = {"pool": self.pool, "zone": self.zone, "address": self.address}
+        self.things: dict[str, Thing] = {"pool": self.pool, "zone": self.zone, "address": self.address}
 
     def do(self, name: str, **given: Any) -> Any:
         try:
@@ -55,7 +55,7 @@ class Player:
 
     # ---- before
 
-    def do_facts(self) -> Dict[str, Any]:
+    def do_facts(self) -> dict[str, Any]:
         """What kind of host this is."""
         return {"name": os.uname().nodename, "release": release.release(self.run), "machine": platform.machine(),
                 "brands": zone.brands(), "python": platform.python_version(), "sundog": VERSION,
@@ -186,19 +186,19 @@ class Player:
     def do_know_zone(self, brand: str) -> None:
         self.zone.configure(brand)
 
-    def do_known(self) -> Dict[str, str]:
+    def do_known(self) -> dict[str, str]:
         return self.zone.known()
 
-    def do_fit(self, known: Dict[str, str]) -> None:
+    def do_fit(self, known: dict[str, str]) -> None:
         """Raises TrialFailed."""
         problems = self.zone.preflight(known)
         if problems:
             raise TrialFailed("; ".join(problems))
 
-    def do_disk(self) -> Dict[str, Any]:
+    def do_disk(self) -> dict[str, Any]:
         return self.pool.disk()
 
-    def do_part(self, begin: int, crashed: bool) -> Optional[Dict[str, Any]]:
+    def do_part(self, begin: int, crashed: bool) -> Optional[dict[str, Any]]:
         return self.pool.part(begin, crashed)
 
     def do_receive(self, size: int, guid: str) -> None:
@@ -223,7 +223,7 @@ class Player:
             raise stuck
         thing.remove()
 
-    def do_clean(self) -> List[str]:
+    def do_clean(self) -> list[str]:
         """Take away what is noted; what could not be, in words. Without a note nothing is touched."""
         self.begun = False
         if self.made.lock is None:

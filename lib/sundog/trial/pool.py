@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import zlib
 from base64 import b64decode, b64encode
-from typing import Any, Dict, Iterator, Optional, Tuple
+from typing import Any, Iterator, Optional
 
 from sundog.config.fields import PoolName
 from sundog.kinds import Permit
@@ -111,10 +111,10 @@ class Pool:
 
     # ---- to another host
 
-    def disk(self) -> Dict[str, Any]:
+    def disk(self) -> dict[str, Any]:
         return {"size": os.path.getsize(DISK), "guid": self.guid}
 
-    def part(self, begin: int, crashed: bool) -> Optional[Dict[str, Any]]:
+    def part(self, begin: int, crashed: bool) -> Optional[dict[str, Any]]:
         """The next part of the disk that has something in it; None after the last."""
         with open(CRASHED if crashed else DISK, "rb") as file:
             for at, end in written(file.fileno(), begin, os.fstat(file.fileno()).st_size):
@@ -191,7 +191,7 @@ def copy(source: str, target: str) -> None:
                 begin += len(part)
 
 
-def written(file: int, begin: int, end: int) -> Iterator[Tuple[int, int]]:
+def written(file: int, begin: int, end: int) -> Iterator[tuple[int, int]]:
     """The parts of a file that are no holes, between two places."""
     while begin < end:
         try:

@@ -1,6 +1,6 @@
 """Runs commands for the product's own code and keeps each with all that came of it. Control-C ends what runs."""
 from functools import partial
-from typing import Any, Callable, List, Optional, Sequence
+from typing import Any, Callable, Optional, Sequence
 
 from sundog.solaris.run import CommandNotRun, Done, Run, never
 from sundog.solaris.run import run as run_command
@@ -16,7 +16,7 @@ class Recorder:
     """A `Run`. `ended`: what runs is killed, and nothing more is begun."""
 
     def __init__(self, run: Optional[Run] = None) -> None:
-        self.kept: List[Done] = []
+        self.kept: list[Done] = []
         self.ended = self.finishing = False
         self.hopeless: Callable[[], bool] = never       # can nothing succeed any more? What runs is killed then, too
         self.run: Run = run or partial(run_command, over=self.gives_up)
@@ -50,7 +50,7 @@ class Recorder:
             raise Ended
         return done
 
-    def take(self) -> List[Done]:
+    def take(self) -> list[Done]:
         """What has run since the last call."""
         taken = self.kept
         self.kept = []

@@ -1,7 +1,7 @@
 """The report of a trial: steps, then every command with its status, time and output. Nothing of others' things."""
 import re
 import shlex
-from typing import Any, Dict, List, Mapping, Sequence
+from typing import Any, Mapping, Sequence
 
 from sundog.solaris.columns import fields
 from sundog.solaris.run import Done
@@ -56,7 +56,7 @@ def written(outcomes: Sequence[Outcome], facts: Mapping[str, Mapping[str, Any]],
 
 def summary(outcomes: Sequence[Outcome]) -> str:
     """"14 steps: 13 passed, 1 failed; 41 s"."""
-    count: Dict[str, int] = {verdict: sum(one.verdict == verdict for one in outcomes)
+    count: dict[str, int] = {verdict: sum(one.verdict == verdict for one in outcomes)
                              for verdict in (PASSED, FAILED, SKIPPED)}
     said = ", ".join(f"{number} {verdict}" for verdict, number in count.items() if number)
     return f"{len(outcomes)} steps: {said}; {sum(one.took_s for one in outcomes):.0f} s"
@@ -66,7 +66,7 @@ def row(number: int, one: Outcome) -> str:
     return f"{number:2d} {one.verdict:7s} {one.took_s:6.1f} s  {one.text}" + (f": {one.said}" if one.said else "")
 
 
-def commanded(prompt: str, done: Done, ours: Sequence[str]) -> List[str]:
+def commanded(prompt: str, done: Done, ours: Sequence[str]) -> list[str]:
     how = "did not end in time" if done.timed_out else f"status {done.rc}"
     command = " ".join(map(shlex.quote, done.argv))
     about_us = any(word in command for word in ours) or done.argv[0].rpartition("/")[2] in WHOLE

@@ -1,7 +1,7 @@
 """Puts stable stand-ins in the place of names and addresses: the same one for the same, all through a report."""
 import re
 import socket
-from typing import Collection, Dict, Iterable, Match, Pattern
+from typing import Collection, Iterable, Match, Pattern
 
 #: Words that are the same on every host.
 KNOWN = frozenset(("root", "global", "rpool", "lo0", "localhost", "nobody", "daemon"))
@@ -35,8 +35,8 @@ class StandIns:
     def __init__(self, published: Collection[str] = ()) -> None:
         """`published`: what the operator has asked to leave as it is."""
         self.published = frozenset(published)
-        self.names: Dict[str, str] = {}
-        self.counts: Dict[str, int] = {}
+        self.names: dict[str, str] = {}
+        self.counts: dict[str, int] = {}
 
     def learn(self, kind: str, names: Iterable[str]) -> None:
         """Names of this kind are no longer told."""

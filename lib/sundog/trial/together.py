@@ -1,16 +1,16 @@
 """The steps of a trial on two hosts. The pool's disk is a file, which is sent to the host that is to have it."""
 from functools import partial
-from typing import Any, Callable, List
+from typing import Any, Callable
 
 from sundog.trial.alone import ZONE, Wanted, address, beginning, under_coordinator
 from sundog.trial.course import Host, Step, step
 
 
-def together(here: Host, there: Host, wanted: Wanted) -> List[Step]:
+def together(here: Host, there: Host, wanted: Wanted) -> list[Step]:
     do = partial(partial, here.do)
     far = partial(partial, there.do)
 
-    def zone(text: str, *acts: Callable[[], Any]) -> List[Step]:
+    def zone(text: str, *acts: Callable[[], Any]) -> list[Step]:
         return [step(ZONE, text, *acts)] if wanted.brand else []
 
     def fits() -> None:
@@ -48,7 +48,7 @@ def together(here: Host, there: Host, wanted: Wanted) -> List[Step]:
     ]
 
 
-def moving(here: Host, there: Host, wanted: Wanted) -> List[Step]:
+def moving(here: Host, there: Host, wanted: Wanted) -> list[Step]:
     """An address of the network that both are in."""
     do = partial(partial, here.do)
     far = partial(partial, there.do)

@@ -2,7 +2,7 @@
 import glob
 import os
 import time
-from typing import Dict, List, Mapping, NamedTuple, Sequence
+from typing import Mapping, NamedTuple, Sequence
 
 from sundog.config.fields import ZoneName
 from sundog.errors import SundogError
@@ -46,7 +46,7 @@ OTHER = Way("as long as what --zone-install says", 8 << 30)
 BARE = 256 << 20                        # of a pool without a zone
 
 
-def brands() -> List[str]:
+def brands() -> list[str]:
     """Those that this host has."""
     try:
         return sorted(os.listdir(resource.BRANDS))
@@ -96,11 +96,11 @@ class Zone:
     def probe(self) -> str:
         return resource.probe(self.host, PARAMS).condition.value
 
-    def known(self) -> Dict[str, str]:
+    def known(self) -> dict[str, str]:
         """What another host must have to take it."""
         return resource.known(self.host, PARAMS)
 
-    def preflight(self, known: Mapping[str, str]) -> List[str]:
+    def preflight(self, known: Mapping[str, str]) -> list[str]:
         return [str(one) for one in resource.preflight(self.host, PARAMS, known)]
 
     def write(self, text: str) -> None:

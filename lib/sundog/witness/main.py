@@ -9,7 +9,7 @@ import errno
 import signal
 import socket
 import sys
-from typing import List, Optional
+from typing import Optional
 
 from sundog.config.problems import ERROR, ConfigError, Problem
 from sundog.config.witness import Settings, load
@@ -93,7 +93,7 @@ def check(path: str, as_json: bool) -> int:
     return MISCONFIGURED if wrong else OK
 
 
-def problems(path: str) -> List[Problem]:
+def problems(path: str) -> list[Problem]:
     """All that is wrong with the file, or else with the address and the keys that it names."""
     try:
         settings = load(path)
@@ -111,7 +111,7 @@ def problems(path: str) -> List[Problem]:
     return found
 
 
-def main(arguments: List[str]) -> int:
+def main(arguments: list[str]) -> int:
     given = parser().parse_args(arguments)
     if given.check:
         return printing("sundogd", lambda: check(given.config, given.json))

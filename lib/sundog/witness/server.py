@@ -8,7 +8,7 @@ import asyncio
 import os
 import socket
 from concurrent.futures import ThreadPoolExecutor
-from typing import Callable, Dict, List, Optional, Set, Tuple
+from typing import Callable, Optional
 
 from sundog.config.witness import Settings
 from sundog.errors import ConfigProblem, SundogError
@@ -37,7 +37,7 @@ class Served:
         self.key = key
         self.store = store
         self.lock = asyncio.Lock()
-        self.connections: Dict[str, "Connection"] = {}  # by node
+        self.connections: dict[str, "Connection"] = {}  # by node
 
 
 class WitnessServer:
@@ -49,13 +49,13 @@ class WitnessServer:
         self.say = say
         self.door = Door()
         self.pool = ThreadPoolExecutor(4, thread_name_prefix="store")
-        self.clusters: Dict[bytes, Served] = {}
-        self.unusable: Set[bytes] = set()               # clusters whose files cannot be used: the others are served
-        self._open: Set["Connection"] = set()
+        self.clusters: dict[bytes, Served] = {}
+        self.unusable: set[bytes] = set()               # clusters whose files cannot be used: the others are served
+        self._open: set["Connection"] = set()
         self._server: Optional[asyncio.AbstractServer] = None
-        self._said: Dict[Tuple[str, str], float] = {}
-        self._trying: List["asyncio.Task[None]"] = []
-        self._unopened: Dict[str, bytes] = {}           # key of each cluster whose folder could not be opened
+        self._said: dict[tuple[str, str], float] = {}
+        self._trying: list["asyncio.Task[None]"] = []
+        self._unopened: dict[str, bytes] = {}           # key of each cluster whose folder could not be opened
         keys = self._keys()
         self._lock = self._alone()
         for name, key in keys.items():
@@ -67,9 +67,9 @@ class WitnessServer:
             except ConfigProblem as error:
                 self._refrain(name, str(error))
 
-    def _keys(self) -> Dict[str, bytes]:
+    def _keys(self) -> dict[str, bytes]:
         """Of each cluster whose key can be used."""
-        keys: Dict[str, bytes] = {}
+        keys: dict[str, bytes] = {}
         for name, file in self.settings.key_files.items():
             try:
                 keys[name] = load_key(file)

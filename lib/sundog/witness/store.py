@@ -9,7 +9,7 @@ import os
 import re
 import shutil
 import struct
-from typing import Dict, Optional, Tuple
+from typing import Optional
 
 from sundog.config.install import sync_directory, to_look_at, write_whole
 from sundog.errors import ConfigProblem, SundogError
@@ -37,9 +37,9 @@ class WitnessStore:
 
     def __init__(self, folder: str) -> None:
         self.folder = folder
-        self._blocks: Dict[str, bytes] = {}
-        self._sides: Dict[str, int] = {}                # the place that is written next
-        self._files: Dict[str, int] = {}
+        self._blocks: dict[str, bytes] = {}
+        self._sides: dict[str, int] = {}                # the place that is written next
+        self._files: dict[str, int] = {}
         self._number = 0
         try:
             fresh = not os.path.isdir(folder)
@@ -146,7 +146,7 @@ def _digest(number: int, block: bytes) -> bytes:
     return hashlib.sha256(number.to_bytes(8, "big") + block).digest()
 
 
-def _whole(raw: bytes, name: str) -> Optional[Tuple[int, bytes]]:
+def _whole(raw: bytes, name: str) -> Optional[tuple[int, bytes]]:
     """(number, block) of a place, None when it is torn or empty. Raises ConfigProblem for another version's."""
     if len(raw) < _HEAD.size:
         return None

@@ -13,7 +13,7 @@ import sys
 import threading
 import time
 from pathlib import Path
-from typing import IO, Callable, Dict, Iterator, Optional
+from typing import IO, Callable, Iterator, Optional
 
 from sunlab import cgroups, linux, network
 from sunlab.bmc import redfish, simulator
@@ -56,7 +56,7 @@ def commands(stream: IO[bytes]) -> Iterator[int]:
 
 def answer(chassis: Chassis, line: str) -> str:
     """To a line of ipmi_sim's chassis program (lanserv's extcmd): `NAME:VALUE` for get, an empty line for set."""
-    doings: Dict[str, Callable[[], None]] = {"power 0": chassis.off, "power 1": chassis.on,
+    doings: dict[str, Callable[[], None]] = {"power 0": chassis.off, "power 1": chassis.on,
                                              "reset 1": chassis.reset, "shutdown 1": chassis.button}
     verb, _, what = line.partition(" ")
     if (verb, what) == ("get", "power"):
@@ -101,7 +101,7 @@ def serial_line(simulation: "subprocess.Popen[bytes]", within_s: float = 20.0) -
 def obey(line: socket.socket, chassis: Chassis) -> None:
     """Do what comes by the serial line until it ends."""
     line.sendall(_HELLO)
-    doings: Dict[int, Callable[[], None]] = {_POWEROFF: chassis.off, _RESET: chassis.reset, _BUTTON: chassis.button}
+    doings: dict[int, Callable[[], None]] = {_POWEROFF: chassis.off, _RESET: chassis.reset, _BUTTON: chassis.button}
     for command in commands(line.makefile("rb")):
         doing: Optional[Callable[[], None]] = doings.get(command)
         if doing is not None:

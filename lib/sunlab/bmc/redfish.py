@@ -10,7 +10,7 @@ import subprocess
 import threading
 from http import HTTPStatus
 from pathlib import Path
-from typing import Any, Callable, Dict, Mapping, Optional, Tuple
+from typing import Any, Callable, Mapping, Optional
 
 from sunlab.bmc.chassis import Chassis, Refused
 from sunlab.spec import BmcSpec
@@ -27,12 +27,12 @@ def resets(chassis: Chassis) -> Mapping[str, Callable[[], None]]:
             "GracefulShutdown": chassis.button, "PushPowerButton": chassis.button}
 
 
-def _collection(path: str, kind: str, members: Tuple[str, ...]) -> Dict[str, Any]:
+def _collection(path: str, kind: str, members: tuple[str, ...]) -> dict[str, Any]:
     return {"@odata.id": path, "@odata.type": f"#{kind}.{kind}", "Name": kind, "Members@odata.count": len(members),
             "Members": [{"@odata.id": member} for member in members]}
 
 
-def resources(node: str, hostname: str, chassis: Chassis) -> Mapping[str, Dict[str, Any]]:
+def resources(node: str, hostname: str, chassis: Chassis) -> Mapping[str, dict[str, Any]]:
     """Path -> what a GET of it answers now."""
     state = "On" if chassis.is_on() else "Off"
     return {
@@ -101,7 +101,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def _wrong(self, status: HTTPStatus, text: str, headers: Optional[Mapping[str, str]] = None) -> None:
         self._answer(status, {"error": {"code": "Base.1.0.GeneralError", "message": text}}, headers)
 
-    def _answer(self, status: HTTPStatus, body: Optional[Dict[str, Any]],
+    def _answer(self, status: HTTPStatus, body: Optional[dict[str, Any]],
                 headers: Optional[Mapping[str, str]] = None) -> None:
         text = b"" if body is None else json.dumps(body).encode()
         self.send_response(status)
@@ -132,7 +132,7 @@ class Server(http.server.ThreadingHTTPServer):
         """A client that hangs up or does not trust the certificate is no error of the service."""
 
 
-def certificate(folder: Path, node: str) -> Tuple[Path, Path]:
+def certificate(folder: Path, node: str) -> tuple[Path, Path]:
     """A key and a certificate signed by it, made once."""
     key = folder / "bmc.key"
     cert = folder / "bmc.crt"

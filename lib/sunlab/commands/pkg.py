@@ -4,7 +4,7 @@ import os
 import sys
 from contextlib import contextmanager
 from functools import partial
-from typing import Callable, Iterator, List, Sequence, Tuple
+from typing import Callable, Iterator, Sequence
 
 from sunlab.ips import plan
 from sunlab.ips.actuators import Actuators
@@ -34,7 +34,7 @@ def _changing() -> Iterator[Installation]:
         yield Installation()
 
 
-def install_or_update(is_update: bool, argv: List[str]) -> int:
+def install_or_update(is_update: bool, argv: list[str]) -> int:
     options, patterns = parse(argv, "Ig:nqv", (*WITHOUT_EFFECT, "accept", "no-refresh"))
     if not patterns and not is_update:
         raise PkgError("at least one package name required", USAGE)
@@ -53,7 +53,7 @@ def install_or_update(is_update: bool, argv: List[str]) -> int:
         return _execute(installation, options, list(planner.chosen.values()), [], planner.payload)
 
 
-def uninstall(argv: List[str]) -> int:
+def uninstall(argv: list[str]) -> int:
     options, patterns = parse(argv, "Inqv", WITHOUT_EFFECT)
     if not patterns:
         raise PkgError("at least one package name required", USAGE)
@@ -87,7 +87,7 @@ def _say(options: Options, text: str) -> None:
         sys.stdout.write(f"{text}\n")
 
 
-def _select(patterns: Sequence[str], subcommand: str) -> Tuple[List[Manifest], int]:
+def _select(patterns: Sequence[str], subcommand: str) -> tuple[list[Manifest], int]:
     """The installed packages that match, and the exit status."""
     installation = Installation()
     found = {pattern: plan.installed_matching(installation, pattern) for pattern in patterns or ["*"]}
@@ -100,7 +100,7 @@ def _select(patterns: Sequence[str], subcommand: str) -> Tuple[List[Manifest], i
     return [installation.packages[name] for name in names], status
 
 
-def list_packages(argv: List[str]) -> int:
+def list_packages(argv: list[str]) -> int:
     options, patterns = parse(argv, "Hqv", ("no-refresh",))
     manifests, status = _select(patterns, "list")
     if manifests and "-H" not in options:
@@ -112,7 +112,7 @@ def list_packages(argv: List[str]) -> int:
     return status
 
 
-def info(argv: List[str]) -> int:
+def info(argv: list[str]) -> int:
     options, patterns = parse(argv, "lq")
     manifests, status = _select(patterns, "info")
     for manifest in manifests:
@@ -126,7 +126,7 @@ def info(argv: List[str]) -> int:
     return status
 
 
-def publisher(argv: List[str]) -> int:
+def publisher(argv: list[str]) -> int:
     options, names = parse(argv, "H")
     publishers = Installation().publishers
     for name in names:
@@ -140,7 +140,7 @@ def publisher(argv: List[str]) -> int:
     return 0
 
 
-def set_publisher(argv: List[str]) -> int:
+def set_publisher(argv: list[str]) -> int:
     options, names = parse(argv, "g:", ("set-property=", "no-refresh"))
     if len(names) != 1:
         raise PkgError("requires one publisher name", USAGE)
@@ -158,7 +158,7 @@ def set_publisher(argv: List[str]) -> int:
     return 0
 
 
-def unset_publisher(argv: List[str]) -> int:
+def unset_publisher(argv: list[str]) -> int:
     _, names = parse(argv, "")
     if not names:
         raise PkgError("at least one publisher must be specified", USAGE)
@@ -170,7 +170,7 @@ def unset_publisher(argv: List[str]) -> int:
     return 0
 
 
-def main(argv: List[str]) -> int:
+def main(argv: list[str]) -> int:
     return dispatch("pkg", {"install": partial(install_or_update, False), "update": partial(install_or_update, True),
                             "uninstall": uninstall, "list": list_packages, "info": info, "publisher": publisher,
                             "set-publisher": set_publisher, "unset-publisher": unset_publisher}, argv)

@@ -1,13 +1,12 @@
 """pkgrecv(1) with -a: copy packages from a repository into an archive."""
 from pathlib import Path
-from typing import List
 
 from sunlab.ips.command import USAGE, parse, required, run
 from sunlab.ips.manifest import PkgError
 from sunlab.ips.repository import Repository
 
 
-def receive(argv: List[str]) -> int:
+def receive(argv: list[str]) -> int:
     options, patterns = parse(argv, "ad:s:")
     if "-a" not in options or not patterns:
         raise PkgError("sunlab: only pkgrecv -s SOURCE -a -d ARCHIVE PATTERN… is modelled in this lab", USAGE)
@@ -23,5 +22,5 @@ def receive(argv: List[str]) -> int:
     return 0
 
 
-def main(argv: List[str]) -> int:
+def main(argv: list[str]) -> int:
     return run("pkgrecv", receive, argv)

@@ -1,12 +1,11 @@
 """pkgrepo(1): create a repository, and set its default publisher."""
-from typing import List
 
 from sunlab.ips.command import USAGE, dispatch, parse, required
 from sunlab.ips.manifest import PkgError
 from sunlab.ips.repository import Repository
 
 
-def create(argv: List[str]) -> int:
+def create(argv: list[str]) -> int:
     _, operands = parse(argv, "")
     if len(operands) != 1:
         raise PkgError("One repository location must be specified.", USAGE)
@@ -14,7 +13,7 @@ def create(argv: List[str]) -> int:
     return 0
 
 
-def set_property(argv: List[str]) -> int:
+def set_property(argv: list[str]) -> int:
     options, operands = parse(argv, "s:")
     if len(operands) != 1 or not operands[0].startswith("publisher/prefix="):
         raise PkgError("sunlab: only publisher/prefix=NAME is modelled in this lab", USAGE)
@@ -22,5 +21,5 @@ def set_property(argv: List[str]) -> int:
     return 0
 
 
-def main(argv: List[str]) -> int:
+def main(argv: list[str]) -> int:
     return dispatch("pkgrepo", {"create": create, "set": set_property}, argv)

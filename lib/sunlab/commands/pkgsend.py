@@ -1,14 +1,13 @@
 """pkgsend(1): publish a package from its manifest."""
 import sys
 from pathlib import Path
-from typing import List
 
 from sunlab.ips.command import dispatch, parse, required
 from sunlab.ips.manifest import Manifest
 from sunlab.ips.repository import Repository
 
 
-def publish(argv: List[str]) -> int:
+def publish(argv: list[str]) -> int:
     options, files = parse(argv, "d:s:")
     repository = Repository(required(options, "-s"))
     text = "\n".join(Path(name).read_text(encoding="utf-8") for name in files) if files else sys.stdin.read()
@@ -17,5 +16,5 @@ def publish(argv: List[str]) -> int:
     return 0
 
 
-def main(argv: List[str]) -> int:
+def main(argv: list[str]) -> int:
     return dispatch("pkgsend", {"publish": publish}, argv)

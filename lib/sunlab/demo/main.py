@@ -11,7 +11,7 @@ import tempfile
 import time
 from datetime import datetime
 from pathlib import Path
-from typing import Any, List, Optional, Tuple
+from typing import Any, Optional
 
 from sunlab.demo import TEXT, add_options, console, shop
 from sunlab.demo.report import Report
@@ -86,7 +86,7 @@ class Demo:
         time.sleep(SETTLE_S)
         return dead
 
-    def outage(self, owner: str) -> Tuple[float, float]:
+    def outage(self, owner: str) -> tuple[float, float]:
         """Cut the power of web's owner. Returns when, and when web answered again, in seconds since the epoch."""
         cut = time.time()
         self.lab.kill(owner)
@@ -96,7 +96,7 @@ class Demo:
         assert answered is not None
         return cut, answered
 
-    def timeline(self, owner: str, dead: str, cut: float) -> List[Any]:
+    def timeline(self, owner: str, dead: str, cut: float) -> list[Any]:
         """What happened when, in seconds after `cut`, from the journal, SMF's own time stamps and the observer."""
         detected = self.journalled("NODE-DOWN", cut, dead, node=dead)
         ledger = self.journalled("TAKEOVER", cut, dead, group="web")
@@ -175,7 +175,7 @@ class Demo:
         self.report.lost_writes = lost
 
 
-def main(words: Optional[List[str]] = None) -> int:
+def main(words: Optional[list[str]] = None) -> int:
     parser = argparse.ArgumentParser(prog="bin/demo", description=TEXT, epilog="example: bin/demo --json out.json")
     add_options(parser)
     return play(parser.parse_args(words))

@@ -1,7 +1,7 @@
 """What the demonstration measured, as a timeline to read and as data."""
 import json
 from dataclasses import dataclass, field
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any, Optional
 
 from sunlab.demo.shop import TIMEOUT_S
 
@@ -17,14 +17,14 @@ class Report:
     acknowledged: int = 0
     answers: int = 0
     samples: int = 0
-    failover: List[Tuple[str, Optional[float]]] = field(default_factory=list)
-    problems: List[str] = field(default_factory=list)
+    failover: list[tuple[str, Optional[float]]] = field(default_factory=list)
+    problems: list[str] = field(default_factory=list)
 
     @property
     def beyond_timeout_s(self) -> Optional[float]:
         return None if self.first_answer_s is None else self.first_answer_s - TIMEOUT_S
 
-    def data(self) -> Dict[str, Any]:
+    def data(self) -> dict[str, Any]:
         return {
             "timeout_s": TIMEOUT_S,
             "failover": {"detected_s": rounded(self.detected_s), "first_answer_s": rounded(self.first_answer_s),
@@ -41,7 +41,7 @@ class Report:
     def json(self) -> str:
         return json.dumps(self.data(), indent=2) + "\n"
 
-    def faults(self) -> List[str]:
+    def faults(self) -> list[str]:
         """Why this run was not as it should be; empty when it was."""
         wrong = list(self.problems)
         if self.first_answer_s is None:
@@ -58,7 +58,7 @@ class Report:
             wrong.append(f"{self.lost_writes} acknowledged writes are gone")
         return wrong
 
-    def lines(self) -> List[str]:
+    def lines(self) -> list[str]:
         rows = [f"  {'power cut':<28} 0.000 s"]
         rows += [f"  {what:<28} {seconds(at)}" for what, at in self.failover]
         return [

@@ -8,7 +8,7 @@ import secrets
 import shutil
 import time
 from pathlib import Path
-from typing import Any, Callable, Dict, List
+from typing import Any, Callable
 
 from sunlab.lab import Lab
 
@@ -60,7 +60,7 @@ def start_cluster(lab: Lab) -> None:
                         "svc:/system/sundog/coordinator:default"])
 
 
-def status(lab: Lab, node: str) -> Dict[str, Any]:
+def status(lab: Lab, node: str) -> dict[str, Any]:
     """What this node's coordinator says of the cluster; {} while it does not answer."""
     done = lab.exec(node, ["sundog", "status", "--json"], check=False, timeout=10)
     return dict(json.loads(done.stdout)) if done.returncode == 0 else {}
@@ -75,13 +75,13 @@ def wait_for(what: str, test: Callable[[], bool], within_s: float) -> None:
         time.sleep(0.1)
 
 
-def groups_online(lab: Lab, node: str) -> Dict[str, str]:
+def groups_online(lab: Lab, node: str) -> dict[str, str]:
     """group -> owner, of the groups that are online."""
     groups = status(lab, node).get("groups", {})
     return {name: group["owner"] for name, group in groups.items() if group["state"] == "online"}
 
 
-def stored(lab: Lab, node: str, group: str) -> List[int]:
+def stored(lab: Lab, node: str, group: str) -> list[int]:
     """The numbers of the writes that the group's store holds now, read on its owner."""
     text = lab.exec(node, ["cat", STORES[group]]).stdout
     return [int(line) for line in text.split() if line.isdigit()]

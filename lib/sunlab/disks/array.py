@@ -9,7 +9,6 @@ import shutil
 import subprocess
 import time
 from pathlib import Path
-from typing import Dict, List
 
 from sunlab import cgroups
 from sunlab.disks.iscsi import PORT
@@ -29,15 +28,15 @@ class ArrayFailed(RuntimeError):
     """The array does not serve; the text says why."""
 
 
-def names(spec: Spec) -> List[str]:
+def names(spec: Spec) -> list[str]:
     return list(dict.fromkeys(spec.arrays.values()))
 
 
-def disks_of(spec: Spec, array: str) -> List[str]:
+def disks_of(spec: Spec, array: str) -> list[str]:
     return [disk for disk in spec.disks if spec.arrays.get(disk) == array]
 
 
-def units(spec: Spec, node: str) -> Dict[str, Lun]:
+def units(spec: Spec, node: str) -> dict[str, Lun]:
     """Where each of the node's disks is that an array has."""
     found = {}
     for disk in spec.nodes[node].disks:
@@ -78,7 +77,7 @@ def _folder(places: Places, array: str) -> Path:
     return places.top / "arrays" / array
 
 
-def _environment(folder: Path) -> Dict[str, str]:
+def _environment(folder: Path) -> dict[str, str]:
     return {**os.environ, "TGT_IPC_SOCKET": str(folder / "socket")}
 
 

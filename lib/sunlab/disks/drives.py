@@ -2,7 +2,6 @@
 import contextlib
 import os
 import time
-from typing import Dict
 
 from sunlab.disks import array, server
 from sunlab.places import Places
@@ -27,7 +26,7 @@ def start(spec: Spec, places: Places, node: NodeSpec, root: str) -> None:
                      {node.seen(name): unit for name, unit in array.units(spec, node.name).items()})
 
 
-def faults(places: Places, node: str) -> Dict[str, str]:
+def faults(places: Places, node: str) -> dict[str, str]:
     """Disk -> its fault, of those that have one."""
     found = {}
     for path in sorted(places.faults(node).glob("*")):

@@ -10,7 +10,7 @@ import itertools
 import select
 import socket
 import struct
-from typing import Callable, Dict, List, Optional
+from typing import Callable, Optional
 
 PORT = 3260
 NOP_OUT = 0x00
@@ -70,8 +70,8 @@ class Session:
         self.socket: Optional[socket.socket] = None
         self.ready = False                              # in the full feature phase
         self._tags = itertools.count(1)
-        self._waiting: List[Command] = []               # for the login
-        self._running: Dict[int, Command] = {}
+        self._waiting: list[Command] = []               # for the login
+        self._running: dict[int, Command] = {}
         self._in = bytearray()
         self._out = bytearray()
         self._command_sn = self._status_sn = 0

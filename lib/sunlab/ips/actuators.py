@@ -1,6 +1,6 @@
 """What pkg does to services before and after it changes files (pkg5, client/actuator.py and smf.py)."""
 import subprocess
-from typing import Iterable, List
+from typing import Iterable
 
 from sunlab.ips.installation import Difference
 from sunlab.ips.manifest import Action, PkgError
@@ -17,12 +17,12 @@ def _enabled(fmri: str) -> str:
     return "permanently" if values.get("general/enabled") == "true" else ""
 
 
-def _named(actions: Iterable[Action], actuator: str) -> List[str]:
+def _named(actions: Iterable[Action], actuator: str) -> list[str]:
     """The enabled instances that these actions name."""
     return [fmri for fmri in sorted({fmri for action in actions for fmri in action.values(actuator)}) if _enabled(fmri)]
 
 
-def _svcadm(words: str, fmris: List[str]) -> None:
+def _svcadm(words: str, fmris: list[str]) -> None:
     argv = ["/usr/sbin/svcadm", *words.split(), *fmris]
     status = subprocess.run(argv, check=False).returncode if fmris else 0
     if status:
@@ -36,7 +36,7 @@ class Actuators:
         self._removed = difference.removed
         self._updated = [action for pair in difference.updated for action in pair]
         self._all = [*difference.removed, *difference.added, *self._updated]
-        self._suspended: List[str] = []
+        self._suspended: list[str] = []
 
     def before(self) -> None:
         self._suspended = [fmri for fmri in _named(self._updated, "suspend_fmri") if _enabled(fmri) == "permanently"]

@@ -1,16 +1,16 @@
 """What the commands of IPS share: their options, and how they fail."""
 import getopt
 import sys
-from typing import Callable, Dict, List, Mapping, Sequence, Tuple
+from typing import Callable, Mapping, Sequence
 
 from sunlab.ips.manifest import PkgError
 
 USAGE = 2
 #: Option -> its values, in the order given.
-Options = Dict[str, List[str]]
+Options = dict[str, list[str]]
 
 
-def parse(argv: Sequence[str], letters: str, words: Sequence[str] = ()) -> Tuple[Options, List[str]]:
+def parse(argv: Sequence[str], letters: str, words: Sequence[str] = ()) -> tuple[Options, list[str]]:
     """Options end at the first operand, as in pkg5."""
     try:
         pairs, operands = getopt.getopt(list(argv), letters, list(words))
@@ -28,7 +28,7 @@ def required(options: Options, name: str) -> str:
     return options[name][-1]
 
 
-def run(name: str, function: Callable[[List[str]], int], argv: List[str]) -> int:
+def run(name: str, function: Callable[[list[str]], int], argv: list[str]) -> int:
     try:
         return function(argv)
     except PkgError as error:
@@ -39,7 +39,7 @@ def run(name: str, function: Callable[[List[str]], int], argv: List[str]) -> int
         return 1
 
 
-def dispatch(name: str, subcommands: Mapping[str, Callable[[List[str]], int]], argv: List[str]) -> int:
+def dispatch(name: str, subcommands: Mapping[str, Callable[[list[str]], int]], argv: list[str]) -> int:
     if not argv or argv[0] not in subcommands:
         sys.stderr.write(f"{name}: sunlab: only these subcommands are modelled in this lab: {', '.join(subcommands)}\n")
         return USAGE

@@ -6,7 +6,7 @@ import pwd
 import shutil
 import time
 from pathlib import Path
-from typing import Any, Callable, Dict, Iterable, List, NamedTuple, Sequence, Set, Tuple
+from typing import Any, Callable, Iterable, NamedTuple, Sequence
 from urllib.parse import quote
 
 from sunlab.ips.manifest import Action, Manifest
@@ -23,9 +23,9 @@ def merged(path: str) -> str:
 class Difference(NamedTuple):
     """The actions that a change touches. An action that is the same in both versions is in none of the lists."""
 
-    removed: List[Action]
-    added: List[Action]
-    updated: List[Tuple[Action, Action]]            # old, new
+    removed: list[Action]
+    added: list[Action]
+    updated: list[tuple[Action, Action]]            # old, new
 
 
 class Installation:
@@ -37,9 +37,9 @@ class Installation:
         self.packages = {manifest.fmri.name: manifest for manifest in manifests}
         state = json.loads((self.folder / "state").read_text()) if (self.folder / "state").exists() else {}
         #: Name -> its "origins" and "properties". The publisher of the operating system is not among them.
-        self.publishers: Dict[str, Dict[str, Any]] = state.get("publishers", {})
+        self.publishers: dict[str, dict[str, Any]] = state.get("publishers", {})
         #: The folders that exist only for these packages. All others count as those of the operating system.
-        self._own_folders: Set[str] = set(state.get("folders", ()))
+        self._own_folders: set[str] = set(state.get("folders", ()))
 
     def save(self) -> None:
         self.folder.mkdir(parents=True, exist_ok=True)
@@ -54,7 +54,7 @@ class Installation:
                           [(old[key], new[key]) for key in new if key in old and old[key] != new[key]])
 
     def change(self, install: Sequence[Manifest], remove: Sequence[str],
-               payload: Callable[[str], bytes]) -> List[Tuple[str, Path]]:
+               payload: Callable[[str], bytes]) -> list[tuple[str, Path]]:
         """Install or replace some packages and remove others. Returns what was salvaged, and where it is now."""
         difference = self.difference(install, remove)
         for action in difference.removed:
@@ -117,9 +117,9 @@ class Installation:
             folder.mkdir(parents=True)
             folder.chmod(0o755)
 
-    def _remove_unused_folders(self) -> List[Tuple[str, Path]]:
+    def _remove_unused_folders(self) -> list[tuple[str, Path]]:
         """A folder that no package needs goes. With unpackaged content it goes to lost+found (actions/directory.py)."""
-        needed: Set[str] = set()
+        needed: set[str] = set()
         for action in _by_key(self.packages.values()).values():
             path = merged(action.get("path"))
             while path and path not in needed:
@@ -140,7 +140,7 @@ class Installation:
                 folder.rmdir()
         return salvaged
 
-    def _accounts_without(self, name: str) -> List[str]:
+    def _accounts_without(self, name: str) -> list[str]:
         own = self.root / "etc/passwd"
         lines = (own if own.exists() else Path("/etc/passwd")).read_text(encoding="utf-8").splitlines()
         return [line for line in lines if not line.startswith(f"{name}:")]
@@ -163,6 +163,6 @@ def _gid(group: str) -> int:
     return NOACCESS if group == "noaccess" else grp.getgrnam(group).gr_gid
 
 
-def _by_key(manifests: Iterable[Manifest]) -> Dict[Tuple[str, str], Action]:
+def _by_key(manifests: Iterable[Manifest]) -> dict[tuple[str, str], Action]:
     return {action.key: action for manifest in manifests for action in manifest.actions
             if action.kind in ("file", "dir", "link", "user")}

@@ -1,7 +1,7 @@
 """Package manifests, and the names and versions in them (pkg(7))."""
 import re
 from fnmatch import fnmatchcase
-from typing import Dict, Iterable, List, NamedTuple, Tuple
+from typing import Iterable, NamedTuple
 
 _WORD = re.compile(r'(?:[^\s"]+|"[^"]*")+')
 _NUMBERS = r"(?:0|[1-9]\d*)(?:\.(?:0|[1-9]\d*))*"
@@ -23,16 +23,16 @@ class PkgError(Exception):
 class Action(NamedTuple):
     kind: str
     payload: str
-    pairs: Tuple[Tuple[str, str], ...]
+    pairs: tuple[tuple[str, str], ...]
 
-    def values(self, name: str) -> List[str]:
+    def values(self, name: str) -> list[str]:
         return [value for key, value in self.pairs if key == name]
 
     def get(self, name: str, default: str = "") -> str:
         return next((value for key, value in self.pairs if key == name), default)
 
     @property
-    def key(self) -> Tuple[str, str]:
+    def key(self) -> tuple[str, str]:
         """What makes it the same action in another version of the package."""
         return self.kind, self.get(_REQUIRED[self.kind][0])
 
@@ -58,7 +58,7 @@ class Fmri(NamedTuple):
         return f"pkg:{'//' + self.publisher if self.publisher else ''}/{self.name}@{self.version}"
 
     @property
-    def order(self) -> Tuple[Tuple[int, ...], Tuple[int, ...], str]:
+    def order(self) -> tuple[tuple[int, ...], tuple[int, ...], str]:
         """Release, branch and time stamp: a later version compares greater."""
         match = _VERSION.fullmatch(self.version)
         if not match:
@@ -82,7 +82,7 @@ class Fmri(NamedTuple):
 class Manifest:
     def __init__(self, actions: Iterable[Action]) -> None:
         self.actions = list(actions)
-        self.settings: Dict[str, str] = {one.get("name"): one.get("value") for one in self.of("set")}
+        self.settings: dict[str, str] = {one.get("name"): one.get("value") for one in self.of("set")}
         if "pkg.fmri" not in self.settings:
             raise PkgError("Manifest does not set pkg.fmri")
         self.fmri = Fmri.parse(self.settings["pkg.fmri"])
@@ -92,7 +92,7 @@ class Manifest:
         lines = (line.strip() for line in text.replace("\\\n", " ").splitlines())
         return cls(_action(line) for line in lines if line and not line.startswith("#"))
 
-    def of(self, kind: str) -> List[Action]:
+    def of(self, kind: str) -> list[Action]:
         return [action for action in self.actions if action.kind == kind]
 
     def __str__(self) -> str:

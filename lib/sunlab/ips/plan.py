@@ -1,7 +1,7 @@
 """Which packages an install, update or uninstall changes, and when pkg refuses it."""
 import glob
 import subprocess
-from typing import Dict, List, Sequence, Set
+from typing import Sequence
 
 from sunlab import platform
 from sunlab.ips.installation import Installation
@@ -13,7 +13,7 @@ LINKED_BRANDS = ("lipkg", "sparse", "pkgsrc", "solaris")
 INSTALLED_STATES = ("installed", "ready", "mounted", "running", "shutting_down", "down")
 
 
-def linked_zones() -> List[str]:
+def linked_zones() -> list[str]:
     listed = subprocess.run(["/usr/sbin/zoneadm", "list", "-cp"], capture_output=True, text=True, check=False).stdout
     rows = (line.replace("\\:", "").split(":") for line in listed.splitlines())
     return [row[1] for row in rows if row[1] != "global" and row[2] in INSTALLED_STATES and row[5] in LINKED_BRANDS]
@@ -33,13 +33,13 @@ def check_children(installation: Installation, has_temporary_origins: bool) -> N
                        f"{', '.join(missing)} of the parent image.")
 
 
-def system_packages() -> List[str]:
+def system_packages() -> list[str]:
     """The node's Pythons, under the names of their packages."""
     paths = glob.glob("/usr/bin/python3.[0-9]") + glob.glob("/usr/bin/python3.[0-9][0-9]")
     return [f"runtime/python-3{path.rpartition('.')[2]}" for path in paths]
 
 
-def installed_matching(installation: Installation, pattern: str) -> List[Fmri]:
+def installed_matching(installation: Installation, pattern: str) -> list[Fmri]:
     return [manifest.fmri for manifest in installation.packages.values() if manifest.fmri.matches(pattern)]
 
 
@@ -49,7 +49,7 @@ class Planner:
         origins = [origin for publisher in installation.publishers.values() for origin in publisher["origins"]]
         self.sources = {fmri: repository for repository in map(Repository, [*origins, *temporary_origins])
                         for fmri in repository.fmris()}
-        self.chosen: Dict[str, Manifest] = {}
+        self.chosen: dict[str, Manifest] = {}
 
     def install(self, pattern: str) -> None:
         known = [*self.sources, *(manifest.fmri for manifest in self.installation.packages.values())]
@@ -104,8 +104,8 @@ class Planner:
         raise PkgError(f"no origin has the file {digest}")
 
 
-def to_uninstall(installation: Installation, patterns: Sequence[str]) -> List[str]:
-    names: Set[str] = set()
+def to_uninstall(installation: Installation, patterns: Sequence[str]) -> list[str]:
+    names: set[str] = set()
     for pattern in patterns:
         found = installed_matching(installation, pattern)
         if not found:

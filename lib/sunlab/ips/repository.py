@@ -4,7 +4,7 @@ import io
 import tarfile
 import time
 from pathlib import Path
-from typing import Dict, Iterable, List, Sequence
+from typing import Iterable, Sequence
 from urllib.parse import quote, unquote
 
 from sunlab.ips.manifest import Action, Fmri, Manifest, PkgError
@@ -22,7 +22,7 @@ class Repository:
         if "://" in location and not location.startswith("file://"):
             raise PkgError(f"sunlab: only repositories in files are modelled in this lab, not {location}")
         self.path = Path(location.removeprefix("file://")).absolute()
-        self._archived: Dict[str, bytes] = {}
+        self._archived: dict[str, bytes] = {}
         if self.path.is_file() and tarfile.is_tarfile(self.path):
             with tarfile.open(self.path) as archive:
                 for member in archive:
@@ -46,7 +46,7 @@ class Repository:
     def set_publisher(self, prefix: str) -> None:
         (self.path / CONFIGURATION).write_text(prefix)
 
-    def fmris(self) -> List[Fmri]:
+    def fmris(self) -> list[Fmri]:
         names = [name[len("pkg/"):] for name in self._archived if name.startswith("pkg/")]
         return [Fmri.parse(unquote(name)) for name in names or (path.name for path in self.path.glob("pkg/*"))]
 
@@ -101,7 +101,7 @@ class Repository:
                 archive.addfile(member, io.BytesIO(content))
 
 
-def newest(fmris: Iterable[Fmri], pattern: str) -> List[Fmri]:
+def newest(fmris: Iterable[Fmri], pattern: str) -> list[Fmri]:
     """The latest version of each package that matches."""
     matching = sorted((fmri for fmri in fmris if fmri.matches(pattern)), key=lambda fmri: fmri.order)
     return list({fmri.name: fmri for fmri in matching}.values())

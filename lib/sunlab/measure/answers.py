@@ -2,7 +2,7 @@
 import json
 from dataclasses import dataclass
 from pathlib import Path
-from typing import List, Optional, Set
+from typing import Optional
 
 
 @dataclass(frozen=True)
@@ -15,7 +15,7 @@ class Answer:
     by: str                 # who answered, or why nobody did
 
 
-def read(path: Path) -> List[Answer]:
+def read(path: Path) -> list[Answer]:
     """All answers so far, in order of sending; a line still being written is left out."""
     answers = []
     for line in path.read_text(encoding="utf-8").splitlines(keepends=True):
@@ -25,12 +25,12 @@ def read(path: Path) -> List[Answer]:
     return sorted(answers, key=lambda answer: answer.at)
 
 
-def first_answer(answers: List[Answer], service: str, after: float) -> Optional[float]:
+def first_answer(answers: list[Answer], service: str, after: float) -> Optional[float]:
     """When the first poll that was *sent* after `after` was answered."""
     return min((a.done for a in answers if a.service == service and a.ok and a.at > after), default=None)
 
 
-def downtime(answers: List[Answer], service: str, begin: float, end: float) -> float:
+def downtime(answers: list[Answer], service: str, begin: float, end: float) -> float:
     """The longest time without an answer between `begin` and `end`, in seconds: from the last good answer before the
     gap to the first good one after it.
     """
@@ -39,6 +39,6 @@ def downtime(answers: List[Answer], service: str, begin: float, end: float) -> f
     return max(later - earlier for earlier, later in zip(moments, moments[1:]))
 
 
-def acknowledged(answers: List[Answer], service: str) -> Set[int]:
+def acknowledged(answers: list[Answer], service: str) -> set[int]:
     """The numbers of the writes that the client knows to be safe."""
     return {a.number for a in answers if a.service == service and a.ok and a.number is not None}

@@ -1,7 +1,6 @@
 """What a process costs, as the kernel counts it (proc(5)): seconds of CPU time, and MB of memory."""
 import os
 from pathlib import Path
-from typing import List
 
 TICK = os.sysconf("SC_CLK_TCK")
 PAGE = os.sysconf("SC_PAGE_SIZE")
@@ -16,7 +15,7 @@ def children_cpu_s(pid: int) -> float:
     return sum(_times(pid)[2:])
 
 
-def _times(pid: int) -> List[float]:
+def _times(pid: int) -> list[float]:
     """User and system time: its own, then its children's."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     return [int(ticks) / TICK for ticks in fields[11:15]]

@@ -8,13 +8,13 @@ import threading
 import time
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Callable, Dict, FrozenSet, List, Mapping, Optional, Set, Tuple
+from typing import Callable, Mapping, Optional
 
 LOCAL = re.compile(r"\|-- (\S+)\n\s+/32 host LOCAL")
-Holdings = FrozenSet[str]
+Holdings = frozenset[str]
 
 
-def holdings(pid: int, watched: Set[str]) -> Optional[Holdings]:
+def holdings(pid: int, watched: set[str]) -> Optional[Holdings]:
     """Which of the watched mount points and addresses the node of this init has; None when the node is not running."""
     try:
         mounts = Path(f"/proc/{pid}/mounts").read_text()
@@ -29,10 +29,10 @@ def holdings(pid: int, watched: Set[str]) -> Optional[Holdings]:
 class Observer:
     """Samples every `every_s` seconds in a thread of its own, from start() to stop()."""
     pids: Callable[[], Mapping[str, int]]       # node -> pid of its init, of the nodes that are up now
-    watched: Set[str]                           # mount points and IPv4 addresses
+    watched: set[str]                           # mount points and IPv4 addresses
     every_s: float = 0.01
-    doubles: List[Tuple[float, str, List[str]]] = field(default_factory=list)   # when, what, on which nodes
-    changes: List[Tuple[float, str, str, bool]] = field(default_factory=list)   # when, node, what, gained
+    doubles: list[tuple[float, str, list[str]]] = field(default_factory=list)   # when, what, on which nodes
+    changes: list[tuple[float, str, str, bool]] = field(default_factory=list)   # when, node, what, gained
     samples: int = 0
     stopping: threading.Event = field(default_factory=threading.Event)
     thread: Optional[threading.Thread] = None
@@ -47,10 +47,10 @@ class Observer:
             self.thread.join()
 
     def watch(self) -> None:
-        last: Dict[str, Holdings] = {}
+        last: dict[str, Holdings] = {}
         while not self.stopping.wait(self.every_s):
             now = time.time()
-            seen: Dict[str, Holdings] = {}
+            seen: dict[str, Holdings] = {}
             for node, pid in self.pids().items():
                 held = holdings(pid, self.watched)
                 if held is not None:

@@ -11,7 +11,7 @@ import asyncio
 import json
 import signal
 import time
-from typing import IO, Dict, List, Optional, Set, Tuple
+from typing import IO, Optional
 
 PATIENCE_S = 0.5        # an answer later than this counts as none
 
@@ -34,12 +34,12 @@ async def ask(host: str, port: int, number: Optional[int]) -> str:
 class Poller:
     """Polls every service on schedule, however long single answers take."""
 
-    def __init__(self, services: Dict[str, Tuple[str, int]], every_s: float, write_each: int, out: IO[str]) -> None:
+    def __init__(self, services: dict[str, tuple[str, int]], every_s: float, write_each: int, out: IO[str]) -> None:
         self.services = services
         self.every_s = every_s
         self.write_each = write_each
         self.out = out
-        self.running: Set["asyncio.Task[None]"] = set()
+        self.running: set["asyncio.Task[None]"] = set()
         self.stopping = asyncio.Event()
 
     async def run(self) -> None:
@@ -77,7 +77,7 @@ class Poller:
         self.out.flush()
 
 
-def services_of(words: List[str]) -> Dict[str, Tuple[str, int]]:
+def services_of(words: list[str]) -> dict[str, tuple[str, int]]:
     """`name=host:port` words; raises ValueError on any other form."""
     found = {}
     for word in words:

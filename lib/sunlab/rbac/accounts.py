@@ -2,7 +2,6 @@
 import getopt
 import os
 import sys
-from typing import Dict, List
 
 from sunlab import platform
 from sunlab.rbac import projects, records
@@ -18,7 +17,7 @@ KEYS = ("type", "auths", "profiles", "roles", "project", "limitpriv", "defaultpr
         "clearance", "min_label", "audit_flags")
 
 
-def attribute_line(lines: List[str], user: str, changes: Dict[str, str]) -> List[str]:
+def attribute_line(lines: list[str], user: str, changes: dict[str, str]) -> list[str]:
     """user_attr with the user's attributes changed; an empty value takes one away. Pure."""
     old = records.names(lines).get(user, {})
     new = {key: value for key, value in {**old, **changes}.items() if value}
@@ -38,12 +37,12 @@ def combined(old: str, asked: str) -> str:
     return ",".join(names)
 
 
-def free_uid(lines: List[str]) -> int:
+def free_uid(lines: list[str]) -> int:
     taken = {int(line.split(":")[2]) for line in lines if line.count(":") >= 6 and int(line.split(":")[2]) < 60000}
     return max(taken | {FIRST_UID - 1}) + 1
 
 
-def changes_of(options: Dict[str, str], pairs: List[str], old: Dict[str, str]) -> Dict[str, str]:
+def changes_of(options: dict[str, str], pairs: list[str], old: dict[str, str]) -> dict[str, str]:
     keys = {"-A": "auths", "-P": "profiles", "-R": "roles"}
     found = {key: combined(old.get(key, ""), options[letter]) for letter, key in keys.items() if letter in options}
     for pair in pairs:
@@ -52,7 +51,7 @@ def changes_of(options: Dict[str, str], pairs: List[str], old: Dict[str, str]) -
     return found
 
 
-def run(command: str, argv: List[str]) -> int:
+def run(command: str, argv: list[str]) -> int:
     try:
         listed, operands = getopt.getopt(argv, OPTIONS)
     except getopt.GetoptError as wrong:
@@ -86,7 +85,7 @@ def run(command: str, argv: List[str]) -> int:
     return 0
 
 
-def invalid_argument(options: Dict[str, str], pairs: List[str]) -> str:
+def invalid_argument(options: dict[str, str], pairs: list[str]) -> str:
     """What is wrong with the attributes; "" if nothing is. To illumos a leading + or - is part of a name."""
     is_strict = not platform.here().edits_lists
     given = {"auths": options.get("-A", ""), "profiles": options.get("-P", ""),
@@ -105,7 +104,7 @@ def invalid_argument(options: Dict[str, str], pairs: List[str]) -> str:
     return ""
 
 
-def write(user: str, options: Dict[str, str], pairs: List[str], adds: bool, role: bool) -> None:
+def write(user: str, options: dict[str, str], pairs: list[str], adds: bool, role: bool) -> None:
     if adds:
         accounts = lines_of("/etc/passwd")
         home = options.get("-d", f"/export/home/{user}")
@@ -125,7 +124,7 @@ def write(user: str, options: Dict[str, str], pairs: List[str], adds: bool, role
     replace(path, attribute_line(lines, user, changes), 0o644)
 
 
-def replace(path: str, lines: List[str], mode: int) -> None:
+def replace(path: str, lines: list[str], mode: int) -> None:
     with open(f"{path}.new", "w", encoding="utf-8") as file:
         os.chmod(file.fileno(), mode)
         file.writelines(lines)

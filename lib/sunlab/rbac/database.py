@@ -2,7 +2,6 @@
 
 illumos reads the files alone: svc:/system/rbac merges the fragments into them. Solaris 11.4 reads the fragments too.
 """
-from typing import List
 
 from sunlab.platform import here
 from sunlab.rbac import records
@@ -15,7 +14,7 @@ def load(root: str = "/", direct: "bool | None" = None) -> Database:
     if direct is None:
         direct = here().rbac_reads_fragments
 
-    def lines(kind: str) -> List[str]:
+    def lines(kind: str) -> list[str]:
         found = lines_of(root + FILES[kind])        # local lines first: they win
         for path in fragments(root, kind) if direct else ():
             found += lines_of(path)

@@ -11,7 +11,7 @@ import os
 import signal
 import socket
 import struct
-from typing import Any, Dict, List, NamedTuple
+from typing import Any, NamedTuple
 
 from sunlab.rbac.database import load, user_named
 from sunlab.rbac.files import lines_of
@@ -42,7 +42,7 @@ def number(text: str, path: str) -> int:
     raise Refused(f"{text}: no such account in {path}")
 
 
-def ids(attributes: Dict[str, str], uid: int, gid: int) -> Ids:
+def ids(attributes: dict[str, str], uid: int, gid: int) -> Ids:
     """What exec_attr asks for, over the caller's own. Raises Refused for what the lab has not."""
     beyond = [key for key in attributes if key not in MODELLED]
     if beyond:
@@ -54,7 +54,7 @@ def ids(attributes: Dict[str, str], uid: int, gid: int) -> Ids:
     return Ids(real_uid, got.get("euid", real_uid), real_gid, got.get("egid", real_gid))
 
 
-def start(asked: Dict[str, object], files: List[int], who: "tuple[int, int, int]") -> int:
+def start(asked: dict[str, object], files: list[int], who: "tuple[int, int, int]") -> int:
     """The pid of the started command. Raises Refused, OSError."""
     pid, uid, gid = who
     path, argv = str(asked["path"]), [str(word) for word in asked["argv"]]     # type: ignore[attr-defined]
@@ -94,7 +94,7 @@ def join(home: str) -> None:
             procs.write("0")
 
 
-def receive(caller: socket.socket) -> "tuple[Dict[str, object], List[int]]":
+def receive(caller: socket.socket) -> "tuple[dict[str, object], list[int]]":
     size = struct.calcsize("3i")
     head, beside, _, _ = caller.recvmsg(4, socket.CMSG_SPACE(size))
     files = array.array("i")
@@ -135,7 +135,7 @@ def wait(pid: int, caller: socket.socket) -> int:
     """Until the command ends; it hears SIGHUP when its caller goes before it."""
     import select
     handle = os.pidfd_open(pid)
-    waiting: List[Any] = [handle, caller]
+    waiting: list[Any] = [handle, caller]
     while True:
         ready = select.select(waiting, [], [])[0]
         if handle in ready:

@@ -3,13 +3,13 @@
 Of svc.startd and of commands that are to be quick, so it imports nothing but re.
 """
 import re
-from typing import Dict, Iterable, Iterator, List, NamedTuple, Tuple
+from typing import Iterable, Iterator, NamedTuple
 
 _COLON = re.compile(r"(?<!\\):")
 _SEMICOLON = re.compile(r"(?<!\\);")
 _ESCAPED = re.compile(r"\\([:;=,\\])")
 
-Attributes = Dict[str, str]
+Attributes = dict[str, str]
 
 
 class Execution(NamedTuple):
@@ -26,12 +26,12 @@ def attributes(text: str) -> Attributes:
     return {key.strip(): _ESCAPED.sub(r"\1", value.strip()) for key, value in pairs}
 
 
-def listed(value: str) -> List[str]:
+def listed(value: str) -> list[str]:
     """`a,b`: names in their order."""
     return [name.strip() for name in value.split(",") if name.strip()]
 
 
-def fields(lines: Iterable[str], least: int) -> Iterator[List[str]]:
+def fields(lines: Iterable[str], least: int) -> Iterator[list[str]]:
     """The fields of each line that is neither empty nor a comment; a line with fewer than `least` is passed over."""
     for line in lines:
         if line.strip() and not line.startswith("#"):
@@ -40,15 +40,15 @@ def fields(lines: Iterable[str], least: int) -> Iterator[List[str]]:
                 yield found
 
 
-def names(lines: Iterable[str]) -> Dict[str, Attributes]:
+def names(lines: Iterable[str]) -> dict[str, Attributes]:
     """auth_attr, prof_attr, user_attr: name -> attributes. A name's first line counts."""
-    found: Dict[str, Attributes] = {}
+    found: dict[str, Attributes] = {}
     for parts in fields(lines, 5):
         found.setdefault(parts[0], attributes(parts[-1]))
     return found
 
 
-def executions(lines: Iterable[str]) -> Tuple[Execution, ...]:
+def executions(lines: Iterable[str]) -> tuple[Execution, ...]:
     """exec_attr: the commands, in the order of the file."""
     return tuple(Execution(parts[0], parts[1], parts[5], attributes(parts[6]))
                  for parts in fields(lines, 7) if parts[2] == "cmd")

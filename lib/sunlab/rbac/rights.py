@@ -1,5 +1,5 @@
 """What a user may do: his authorisations, profiles and the commands that pfexec(1) runs for him otherwise. Pure."""
-from typing import Dict, Iterable, List, NamedTuple, Optional, Tuple
+from typing import Iterable, NamedTuple, Optional
 
 from sunlab.rbac.records import Attributes, Execution, listed
 
@@ -7,9 +7,9 @@ STOP = "Stop"       # a profile after which none counts, nor policy.conf (prof_a
 
 
 class Database(NamedTuple):
-    users: Dict[str, Attributes]
-    profiles: Dict[str, Attributes]
-    executions: Tuple[Execution, ...]
+    users: dict[str, Attributes]
+    profiles: dict[str, Attributes]
+    executions: tuple[Execution, ...]
     policy: Attributes
 
 
@@ -29,9 +29,9 @@ def holds(patterns: Iterable[str], name: str) -> bool:
     return any(matches(pattern, name) for pattern in patterns)
 
 
-def profiles_of(database: Database, user: str) -> List[str]:
+def profiles_of(database: Database, user: str) -> list[str]:
     """The user's own, those that they name, then policy.conf's; each once, in the order in which pfexec asks them."""
-    found: List[str] = []
+    found: list[str] = []
 
     def add(name: str) -> bool:
         """False when Stop was met."""
@@ -45,7 +45,7 @@ def profiles_of(database: Database, user: str) -> List[str]:
     return found
 
 
-def auths_of(database: Database, user: str) -> List[str]:
+def auths_of(database: Database, user: str) -> list[str]:
     """The user's own, his profiles' and policy.conf's authorisations, each once."""
     profiles = profiles_of(database, user)
     found = listed(database.users.get(user, {}).get("auths", ""))
@@ -56,7 +56,7 @@ def auths_of(database: Database, user: str) -> List[str]:
     return list(dict.fromkeys(found))
 
 
-def commands_of(database: Database, user: str) -> List[Execution]:
+def commands_of(database: Database, user: str) -> list[Execution]:
     """The commands of his profiles, in the order of the profiles."""
     return [one for profile in profiles_of(database, user) for one in database.executions if one.profile == profile]
 

@@ -4,7 +4,7 @@ A restarter asks at the door for `restarter` with its own FMRI, and keeps the co
 Out: {"event": …, "fmri": …, "enabled": …, "state": …, "detail": …}. In: {"fmri": …, "state": …, "next": …, "aux": …}.
 """
 import json
-from typing import TYPE_CHECKING, Callable, Dict
+from typing import TYPE_CHECKING, Callable
 
 from sunlab.smf.configd.fmri import parse
 from sunlab.smf.restarter.orders import Bound, Reported, Tell, Unbound
@@ -20,7 +20,7 @@ class Bindings:
     def __init__(self, startd: "Startd", send: Callable[[int, bytes], None]) -> None:
         self.startd = startd
         self.send = send
-        self.at: Dict[int, str] = {}        # descriptor -> the restarter's FMRI
+        self.at: dict[int, str] = {}        # descriptor -> the restarter's FMRI
 
     def bind(self, descriptor: int, request: "Request") -> bool:
         """False where the caller may not be that restarter, or another is already."""

@@ -8,7 +8,7 @@ import os
 import select
 import socket
 import struct
-from typing import TYPE_CHECKING, Dict, Optional
+from typing import TYPE_CHECKING, Optional
 
 from sunlab.smf.bindings import Bindings
 from sunlab.smf.configd.fmri import Fmri
@@ -25,9 +25,9 @@ class Door:
         self.path = path
         self.startd = startd
         self.listener: Optional[socket.socket] = None
-        self.callers: Dict[int, socket.socket] = {}
-        self.heard: Dict[int, bytes] = {}
-        self.held: Dict[int, Waiting] = {}
+        self.callers: dict[int, socket.socket] = {}
+        self.heard: dict[int, bytes] = {}
+        self.held: dict[int, Waiting] = {}
         self.bindings = Bindings(startd, self.send)
 
     def open(self) -> None:

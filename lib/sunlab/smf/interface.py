@@ -1,6 +1,7 @@
 """What commands and the door may use of svc.startd. Imported for type checks only."""
 import select
-from typing import Any, Deque, Iterable, Protocol, Set
+from collections import deque
+from typing import Any, Iterable, Protocol
 
 from sunlab.platform import Platform
 from sunlab.smf.configd.fmri import Fmri
@@ -19,12 +20,12 @@ class Startd(Protocol):
     store: Store
     repository: Repository
     contracts: Contracts
-    queue: Deque[Event]
+    queue: deque[Event]
     methods: Methods
     machine: Machine
     epoll: select.epoll
     coming_down: Any                    # comedown.py's own
-    outside: Set[str]
+    outside: set[str]
 
     def say(self, text: str) -> None: ...
 

@@ -1,5 +1,5 @@
 """Milestones: what a boot or `svcadm milestone` leaves enabled (smf(7), startd/graph.c dgraph_set_milestone)."""
-from typing import TYPE_CHECKING, Collection, List, Optional, Set
+from typing import TYPE_CHECKING, Collection, Optional
 
 from sunlab.smf.configd.fmri import GOALS, MASTER, parse
 from sunlab.smf.configd.properties import Group, Prop, first
@@ -36,7 +36,7 @@ def goals(repository: Repository) -> Optional[Instance]:
     return repository.instance(name) if name is not None else None
 
 
-def kept(graph: Graph, milestone: str) -> Optional[Set[str]]:
+def kept(graph: Graph, milestone: str) -> Optional[set[str]]:
     """The instances of the milestone's subgraph: itself and all it depends on. None: every one."""
     if milestone == "all":
         return None
@@ -99,7 +99,7 @@ def disable_leaves(startd: "Startd") -> None:
         startd.outside.clear()
 
 
-def leaves(graph: Graph, outside: Collection[str]) -> List[str]:
+def leaves(graph: Graph, outside: Collection[str]) -> list[str]:
     """Those without a dependent that is up, or waits to be (is_nonsubgraph_leaf); exclude_all is no such edge."""
     return [fmri for fmri in sorted(outside)
             if not any(vertex.state in UP and dependency.grouping != "exclude_all"

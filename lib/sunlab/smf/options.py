@@ -1,6 +1,6 @@
 """Operands of the commands: which instances a pattern means, and options in the manner of getopt(3C)."""
 import getopt
-from typing import TYPE_CHECKING, Callable, Dict, List, Optional, Tuple
+from typing import TYPE_CHECKING, Callable, Optional
 
 from sunlab.smf.configd.fmri import glob, is_glob, matches, parse
 from sunlab.smf.configd.repository import Instance, Repository
@@ -13,7 +13,7 @@ class Usage(Exception):
     """A command line that is not understood; the text is getopt's, or empty."""
 
 
-def split(args: List[str], letters: str) -> Tuple[List[Tuple[str, str]], List[str]]:
+def split(args: list[str], letters: str) -> tuple[list[tuple[str, str]], list[str]]:
     """Options and operands. Raises Usage."""
     try:
         return getopt.getopt(args, letters)
@@ -21,11 +21,11 @@ def split(args: List[str], letters: str) -> Tuple[List[Tuple[str, str]], List[st
         raise Usage(str(wrong)) from wrong
 
 
-def flags(found: List[Tuple[str, str]]) -> Dict[str, str]:
+def flags(found: list[tuple[str, str]]) -> dict[str, str]:
     return {name[1:]: value for name, value in found}
 
 
-def find(repository: Repository, pattern: str) -> List[Instance]:
+def find(repository: Repository, pattern: str) -> list[Instance]:
     exact = None if is_glob(pattern) else parse(pattern)
     if exact is not None:
         found = repository.find(exact)
@@ -36,9 +36,9 @@ def find(repository: Repository, pattern: str) -> List[Instance]:
     return [i for i in repository.instances() if matches(pattern, i.service.name, i.name)]
 
 
-def each(repository: Repository, operands: List[str], reply: "Reply", command: str) -> Tuple[List[Instance], bool]:
+def each(repository: Repository, operands: list[str], reply: "Reply", command: str) -> tuple[list[Instance], bool]:
     """The instances of all operands, each once; and whether every operand meant something (svcs)."""
-    found: Dict[str, Instance] = {}
+    found: dict[str, Instance] = {}
     good = True
     for pattern in operands:
         here = find(repository, pattern)
@@ -49,7 +49,7 @@ def each(repository: Repository, operands: List[str], reply: "Reply", command: s
     return list(found.values()), good
 
 
-def act_on(repository: Repository, operands: List[str], reply: "Reply", command: str,
+def act_on(repository: Repository, operands: list[str], reply: "Reply", command: str,
            act: Callable[[Instance], Optional[int]]) -> int:
     """Do it to what each operand means; an abbreviation that means several instances is refused (svcadm)."""
     status = 0

@@ -1,6 +1,6 @@
 """A command's request at the door of svc.startd, and the reply that it gets."""
 import json
-from typing import TYPE_CHECKING, Callable, List, NamedTuple, Optional
+from typing import TYPE_CHECKING, Callable, NamedTuple, Optional
 
 if TYPE_CHECKING:
     from sunlab.smf.configd.properties import Group
@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 class Request(NamedTuple):
     command: str
-    args: List[str]
+    args: list[str]
     folder: str
     terminal: bool
     input: str
@@ -33,7 +33,7 @@ class Reply:
     """What a command prints and exits with."""
 
     def __init__(self) -> None:
-        self.lines: List[str] = []
+        self.lines: list[str] = []
         self.waiting: Optional[Waiting] = None
 
     def out(self, text: str) -> None:

@@ -5,7 +5,7 @@ import select
 import signal
 import time
 from collections import deque
-from typing import TYPE_CHECKING, Callable, Deque, Dict, Iterable, List, Optional, Set, Tuple
+from typing import TYPE_CHECKING, Callable, Iterable, Optional
 
 from sunlab import platform
 from sunlab.smf import milestone
@@ -57,16 +57,16 @@ class Startd:
         self.store = Store(paths.repository)
         self.repository = self.store.load()
         self.contracts = Contracts(paths.contracts)
-        self.queue: Deque[Event] = deque()
+        self.queue: deque[Event] = deque()
         self.methods = Methods(self.repository, self.contracts, paths, zone, self.queue.append)
         self.machine = Machine(throttle.of(system), system.exits, os.path.exists, self.methods.deserted)
-        self.timers: List[Tuple[float, int, Callable[[], None]]] = []
-        self.watched: Dict[int, int] = {}       # descriptor of cgroup.events -> contract
-        self.gone: List[int] = []               # empty contracts that the kernel did not let go yet
+        self.timers: list[tuple[float, int, Callable[[], None]]] = []
+        self.watched: dict[int, int] = {}       # descriptor of cgroup.events -> contract
+        self.gone: list[int] = []               # empty contracts that the kernel did not let go yet
         self.epoll = select.epoll()
         self.door = Door(paths.door, self)
         self.coming_down: "Optional[ComingDown]" = None
-        self.outside: Set[str] = set()          # not part of the milestone, while any of them is up
+        self.outside: set[str] = set()          # not part of the milestone, while any of them is up
 
     # --- boot
 
@@ -82,7 +82,7 @@ class Startd:
         self.store.commit(self.repository)
         self.pump()
 
-    def manifest_files(self) -> List[str]:
+    def manifest_files(self) -> list[str]:
         found = [os.path.join(folder, name) for top in self.paths.manifests for folder, _, names in os.walk(top)
                  for name in names if name.endswith(".xml")]
         return found if self.zone == "global" else [path for path in found if not path.endswith(GLOBAL_ONLY)]
@@ -149,8 +149,8 @@ class Startd:
             if not self.queue:
                 milestone.disable_leaves(self)
 
-    def step(self, event: Event) -> List[Order]:
-        orders: List[Order] = []
+    def step(self, event: Event) -> list[Order]:
+        orders: list[Order] = []
         self.careful(event.fmri, lambda: orders.extend(self.machine.step(time.monotonic(), event)))
         return orders
 

@@ -1,6 +1,6 @@
 """Reads abi.txt: the numbers and layouts of the host's C libraries that the product relies on."""
 from pathlib import Path
-from typing import List, NamedTuple
+from typing import NamedTuple
 
 TABLE = Path(__file__).with_name("abi.txt")
 
@@ -11,12 +11,12 @@ class Fact(NamedTuple):
     expression: str
 
 
-def facts() -> List[Fact]:
+def facts() -> list[Fact]:
     rows = [line.split(None, 2) for line in TABLE.read_text(encoding="ascii").splitlines() if not line.startswith("#")]
     return [Fact(header, int(value), expression) for header, value, expression in rows]
 
 
-def assertions(rows: List[Fact]) -> str:
+def assertions(rows: list[Fact]) -> str:
     """C source that compiles only if the host's headers agree with every row."""
     headers = dict.fromkeys(["stddef.h", "sys/types.h", *(row.header for row in rows)])
     lines = [f"#include <{header}>" for header in headers]

@@ -7,7 +7,7 @@ import json
 import secrets
 import time
 from pathlib import Path
-from typing import Any, Callable, Dict, List
+from typing import Any, Callable
 
 from peers import Host
 
@@ -51,7 +51,7 @@ class Sundog:
         other = next(node for node in self.hosts if node != host)
         wait_for(f"{host} back in Sundog", lambda: shop.status(self.lab, other)["nodes"][host]["state"] == "up")
 
-    def daemons(self, host: str) -> List[int]:
+    def daemons(self, host: str) -> list[int]:
         return pids(self.lab, host, "-m\0sundog.") + pids(self.lab, host, "spawner_main.py")
 
     def close(self) -> None:
@@ -74,7 +74,7 @@ class Peers:
     def cut(self, host: str) -> None:
         self.machines[host].cut()
 
-    def daemons(self, host: str) -> List[int]:
+    def daemons(self, host: str) -> list[int]:
         found = []
         for pid in self.machines[host].processes():
             try:
@@ -126,18 +126,18 @@ class Pacemaker(Peers):
         for scope, xml in self.configuration():
             self.tell(["cibadmin", "--create", "--scope", scope, "--xml-pipe"], xml)
 
-    def tell(self, argv: List[str], text: str = "") -> None:
+    def tell(self, argv: list[str], text: str = "") -> None:
         done = self.machines["p1"].run(argv, text)
         if done.returncode:
             raise RuntimeError(f"{' '.join(argv)} {text}: {done.stderr}")
 
     def configuration(self) -> "list[tuple[str, str]]":
         """CIB parts, in the order in which they go in."""
-        def pairs(of: str, kind: str, values: Dict[str, str]) -> str:
+        def pairs(of: str, kind: str, values: dict[str, str]) -> str:
             rows = "".join(f'<nvpair id="{of}-{key}" name="{key}" value="{value}"/>' for key, value in values.items())
             return f'<{kind} id="{of}-{kind}">{rows}</{kind}>'
 
-        def primitive(of: str, agent: str, values: Dict[str, str]) -> str:
+        def primitive(of: str, agent: str, values: dict[str, str]) -> str:
             monitor = f'<operations><op id="{of}-mon" name="monitor" interval="1s" timeout="10s"/></operations>'
             return (f'<primitive id="{of}" class="ocf" provider="heartbeat" type="{agent}">'
                     f'{pairs(of, "instance_attributes", values)}{monitor}</primitive>')
@@ -187,7 +187,7 @@ class Keepalived(Peers):
         time.sleep(3)                   # it says nothing of being ready; three beats are enough
 
 
-def everyone(lab: Lab, folder: Path) -> List[Any]:
+def everyone(lab: Lab, folder: Path) -> list[Any]:
     return [Sundog(lab), Pacemaker(lab, folder), Keepalived(lab, folder)]
 
 

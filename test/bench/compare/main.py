@@ -13,7 +13,7 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from typing import Any, Dict, List
+from typing import Any
 
 HERE = Path(__file__).resolve().parent
 TOP = HERE.parents[2]
@@ -31,16 +31,16 @@ _ANSWER_WITHIN_S = 60.0
 
 
 class Compare:
-    def __init__(self, contestants: List[Any], polls: Path) -> None:
+    def __init__(self, contestants: list[Any], polls: Path) -> None:
         self.contestants = contestants
         self.polls = polls
         self.offset = 0
-        self.heard: List[answers.Answer] = []
-        self.found: Dict[str, Dict[str, Any]] = {
+        self.heard: list[answers.Answer] = []
+        self.found: dict[str, dict[str, Any]] = {
             one.name: {"settings": one.settings, "downtime_s": [], "cpu_percent": [], "resident_mb": [],
                        "private_mb": []} for one in contestants}
 
-    def listen(self) -> List[answers.Answer]:
+    def listen(self) -> list[answers.Answer]:
         """The good answers since the last power cut, read on from where the last look ended."""
         with open(self.polls, encoding="utf-8") as file:
             file.seek(self.offset)
@@ -56,7 +56,7 @@ class Compare:
 
     def answer(self, service: str, after: float, but: str = "") -> answers.Answer:
         """The first answer to a poll sent after that moment, by another host than `but`."""
-        found: List[answers.Answer] = []
+        found: list[answers.Answer] = []
 
         def look() -> bool:
             found[:] = [one for one in self.listen() if one.service == service and one.at > after and one.by != but]
@@ -91,7 +91,7 @@ class Compare:
             time.sleep(2)               # of quiet between one contestant's cut and the next one's
 
 
-def markdown(found: Dict[str, Dict[str, Any]]) -> str:
+def markdown(found: dict[str, dict[str, Any]]) -> str:
     lines = ["| | downtime after a power cut, median (least to most), s | beyond 1 s | CPU, % of a core a host | "
              "resident, MB a host | private, MB a host |", "| --- | --- | --- | --- | --- | --- |"]
     for name, row in found.items():
@@ -107,7 +107,7 @@ def markdown(found: Dict[str, Dict[str, Any]]) -> str:
     return "\n".join(lines) + "\n"
 
 
-def run(folder: Path, rounds: int, seconds: float) -> Dict[str, Dict[str, Any]]:
+def run(folder: Path, rounds: int, seconds: float) -> dict[str, dict[str, Any]]:
     with Lab.up(lay_out(folder)) as lab:
         for node in lab.spec.nodes:
             lab.wait_booted(node)

@@ -9,7 +9,7 @@ import signal
 import subprocess
 import time
 from pathlib import Path
-from typing import Dict, List, Optional, Sequence
+from typing import Optional, Sequence
 
 from sunlab import network
 from sunlab.lab import Lab
@@ -49,7 +49,7 @@ def install() -> None:
 class Host:
     """One host of a peer cluster. `files`: path -> text, that its daemons read; `start`: shell lines run at boot."""
 
-    def __init__(self, lab: Lab, name: str, files: Dict[str, str], start: Sequence[str]) -> None:
+    def __init__(self, lab: Lab, name: str, files: dict[str, str], start: Sequence[str]) -> None:
         self.lab = lab
         self.name = name
         self.files = files
@@ -107,12 +107,12 @@ class Host:
     def _cable(self, number: int, state: str) -> None:
         network.batch(self.lab.places.netns, [f"link set {network.cable(self.name, number)} {state}"])
 
-    def run(self, argv: List[str], text: str = "") -> "subprocess.CompletedProcess[str]":
+    def run(self, argv: list[str], text: str = "") -> "subprocess.CompletedProcess[str]":
         """A command in the host, to its end."""
         return subprocess.run(["nsenter", "-t", str(self.pid), "-m", "-p", "-u", "-i", "-n", *argv], input=text,
                               capture_output=True, text=True, check=False, timeout=30)
 
-    def processes(self) -> List[int]:
+    def processes(self) -> list[int]:
         """The machine's pids of what runs in the host."""
         text = (self.lab.places.client_cgroup(self.name) / "cgroup.procs").read_text()
         return [int(pid) for pid in text.split()]

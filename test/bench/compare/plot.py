@@ -1,6 +1,6 @@
 """A small picture of downtimes: for each contestant a bar from least to most and its median. Pure: text out."""
 import statistics
-from typing import List, Mapping
+from typing import Mapping
 from xml.sax.saxutils import escape
 
 _LEFT = 190
@@ -9,7 +9,7 @@ _ROW = 44
 _TOP = 40
 
 
-def bars(downtimes: Mapping[str, List[float]], timeout_s: float) -> str:
+def bars(downtimes: Mapping[str, list[float]], timeout_s: float) -> str:
     """SVG. `downtimes`: name -> seconds, each at least one; the detection time is drawn as a line."""
     most = max(max(values) for values in downtimes.values()) * 1.05
     height = _TOP + _ROW * len(downtimes) + 40

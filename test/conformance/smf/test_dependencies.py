@@ -1,5 +1,4 @@
 """Dependencies: what an instance waits for, and who stops with whom (smf(7), startd/graph.c)."""
-from typing import List
 
 import pytest
 
@@ -427,7 +426,7 @@ def test_a_deleted_provider_restarts_its_dependents_and_its_processes_live_on(ho
 def test_dependents_start_after_what_they_need_even_when_all_are_enabled_at_once(host: Target, service: Make) -> None:
     at = folder("started")
     noted = method("start", f"sh -c 'echo %s >>{at}'") + method("stop", ":true") + duration("transient")
-    chain: List[str] = []
+    chain: list[str] = []
     for _ in range(4):
         chain.append(service((needs(chain[-1]) if chain else "") + noted))
     host.reaches(chain[-1], "online")

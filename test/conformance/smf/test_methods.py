@@ -1,5 +1,4 @@
 """Methods: how they are run, and what their end means (smf_method(7), startd/method.c)."""
-from typing import List
 
 import pytest
 
@@ -15,7 +14,7 @@ def aux(host: Target, name: str) -> str:
     return host.do(f"svcprop -p restarter/auxiliary_state {fmri(name)}").strip()
 
 
-def said(host: Target, name: str) -> List[str]:
+def said(host: Target, name: str) -> list[str]:
     """What the methods themselves wrote to the log."""
     return [line for line in host.log(name).splitlines() if not line.startswith("[ ")]
 

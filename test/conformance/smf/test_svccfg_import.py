@@ -1,5 +1,4 @@
 """svccfg import: what a manifest changes in a service that is there already; validate, inventory (svccfg(8))."""
-from typing import Dict, List
 
 import pytest
 
@@ -96,7 +95,7 @@ def test_a_group_that_the_manifest_drops_goes_unless_it_was_changed(host: Target
     (["addpg extra application", "setprop extra/a = astring: mine"], {},
      '(new property "extra/a" has different values).'),
     (["setprop config/b = count: 1"], {"word": "one", "b": "x"}, '(new property "config/b" has different type).')])
-def test_each_conflict_has_its_sentence(host: Target, service: Make, commands: List[str], after: Dict[str, str],
+def test_each_conflict_has_its_sentence(host: Target, service: Make, commands: list[str], after: dict[str, str],
                                         said: str) -> None:
     name = service(QUIET + group("config", word="one"))
     customise(host, name, *commands)

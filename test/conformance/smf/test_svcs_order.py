@@ -1,5 +1,4 @@
 """svcs: the order of its rows (svcs(1), cmd/svc/svcs)."""
-from typing import List
 
 import pytest
 
@@ -26,7 +25,7 @@ def test_what_is_no_column_cannot_be_sorted_by(host: Target, column: str) -> Non
     assert host.fails(f"svcs -s {column}") == f'svcs: Unrecognized sort column "{column}".\n'
 
 
-def in_three_states(host: Target, service: Make) -> List[str]:
+def in_three_states(host: Target, service: Make) -> list[str]:
     """A failed, an online and a disabled service: the other way round than svcs sorts them."""
     gone = service(QUIET)
     up = service(QUIET)

@@ -1,6 +1,6 @@
 """The monitor on a lab host: it comes up with the coordinator, sees what goes wrong, and stays away when told to."""
 from pathlib import Path
-from typing import Any, Dict, Iterator
+from typing import Any, Iterator
 
 import pytest
 
@@ -37,7 +37,7 @@ def site(built: Site) -> Site:
     return built
 
 
-def watch(site: Site) -> Dict[str, Any]:
+def watch(site: Site) -> dict[str, Any]:
     found = site.status("n1").get("groups", {}).get("tcp", {}).get("watch", {})
     return {name: row["state"] for name, row in found.items()}
 

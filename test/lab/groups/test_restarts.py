@@ -1,7 +1,7 @@
 """SMF's own restarts and waits follow Sundog's rules. n1 is a Solaris 11.4 host, and n2 an illumos host."""
 import json
 import os
-from typing import Iterator, List
+from typing import Iterator
 
 import pytest
 
@@ -82,7 +82,7 @@ def bring_up(site: Watched, group: str, node: str, *logs: str) -> None:
     sundog(site, node, f"group online {group} --node {node}")
 
 
-def log(site: Watched, node: str, name: str) -> List[str]:
+def log(site: Watched, node: str, name: str) -> list[str]:
     return site.lines(node, f"/var/tmp/{name}.log")
 
 

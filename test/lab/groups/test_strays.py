@@ -1,6 +1,6 @@
 """Operators start things by hand: Sundog adopts them or waits, and never starts a second copy."""
 from pathlib import Path
-from typing import Iterator, List
+from typing import Iterator
 
 import pytest
 
@@ -83,15 +83,15 @@ def group(site: Site, node: str = "n1") -> dict:
     return site.status(node).get("groups", {}).get(site.group, {})
 
 
-def strays(site: Site, node: str = "n1") -> List[str]:
+def strays(site: Site, node: str = "n1") -> list[str]:
     return [one["node"] for one in group(site, node).get("strays", ())]
 
 
-def codes(site: Site, node: str) -> List[str]:
+def codes(site: Site, node: str) -> list[str]:
     return [entry["code"] for entry in site.control(node).log(1000, False) if entry.get("group") == site.group]
 
 
-def running(site: Site) -> List[str]:
+def running(site: Site) -> list[str]:
     return [node for node in NODES if site.sh(node, f"{PROBE.format(site.group)} && echo yes", check=False)]
 
 

@@ -2,7 +2,7 @@
 import json
 import time
 from pathlib import Path
-from typing import Iterator, List
+from typing import Iterator
 
 import pytest
 
@@ -33,7 +33,7 @@ def ipmi(lab: Lab, *words: str, password: str = "s3cret", check: bool = True) ->
     return done.stdout + done.stderr
 
 
-def redfish(lab: Lab, path: str, *options: str, login: str = "admin:s3cret") -> List[str]:
+def redfish(lab: Lab, path: str, *options: str, login: str = "admin:s3cret") -> list[str]:
     """Status and body of curl's answer on n1."""
     done = lab.exec("n1", ["curl", "-sk", "-u", login, "-w", "\n%{http_code}", *options,
                            f"https://192.168.7.102{path}"])
@@ -41,7 +41,7 @@ def redfish(lab: Lab, path: str, *options: str, login: str = "admin:s3cret") -> 
     return [status, body]
 
 
-def reset(lab: Lab, kind: str) -> List[str]:
+def reset(lab: Lab, kind: str) -> list[str]:
     return redfish(lab, "/redfish/v1/Systems/1/Actions/ComputerSystem.Reset", "-H", "Content-Type: application/json",
                    "-d", json.dumps({"ResetType": kind}))
 

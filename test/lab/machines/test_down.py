@@ -4,7 +4,6 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
-from typing import List, Set
 
 import pytest
 
@@ -17,7 +16,7 @@ from sunlab.zones.registry import alive
 pytestmark = [pytest.mark.lab]
 
 
-def traces(name: str) -> List[str]:
+def traces(name: str) -> list[str]:
     """Everything on the host that belongs to the lab of that name."""
     places = Places(name)
     found = [line for line in Path("/proc/mounts").read_text().splitlines() if f"/{name}" in line or f"-{name}" in line]
@@ -32,7 +31,7 @@ def traces(name: str) -> List[str]:
     return found
 
 
-def supplies(lab: Lab) -> Set[int]:
+def supplies(lab: Lab) -> set[int]:
     return {int((lab.places.node(node) / "supply").read_text()) for node in lab.spec.nodes}
 
 

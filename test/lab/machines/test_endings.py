@@ -1,7 +1,7 @@
 """The end of a lab host's boot: init and shutdown stop services in order, reboot and halt do not, uadmin 1 nothing."""
 import os
 import time
-from typing import Iterator, List
+from typing import Iterator
 
 import pytest
 
@@ -59,11 +59,11 @@ def state(lab: Lab, name: str) -> str:
     return lab.exec("n1", ["svcs", "-Ho", "state", f"site/{name}"], check=False).stdout.strip()
 
 
-def stopped(lab: Lab) -> List[str]:
+def stopped(lab: Lab) -> list[str]:
     return lab.exec("n1", ["sh", "-c", "cat /var/tmp/stopped 2>/dev/null || :"]).stdout.split()
 
 
-def rebooted(lab: Lab, command: List[str]) -> None:
+def rebooted(lab: Lab, command: list[str]) -> None:
     """Run it, and wait until another init has booted."""
     before = lab.init_pids()["n1"]
     lab.exec("n1", command, check=False)
@@ -72,7 +72,7 @@ def rebooted(lab: Lab, command: List[str]) -> None:
 
 
 @pytest.mark.parametrize("command", [["init", "6"], ["shutdown", "-y", "-g0", "-i6"]])
-def test_init_6_stops_services_with_dependents_first_and_boots_again(lab: Lab, command: List[str]) -> None:
+def test_init_6_stops_services_with_dependents_first_and_boots_again(lab: Lab, command: list[str]) -> None:
     lab.exec("n1", ["sh", "-c", "echo kept > /tank/file"])
     rebooted(lab, command)
     assert stopped(lab) == ["above", "base"]
@@ -80,7 +80,7 @@ def test_init_6_stops_services_with_dependents_first_and_boots_again(lab: Lab, c
 
 
 @pytest.mark.parametrize("command", [["reboot"], ["uadmin", "2", "1"]])
-def test_reboot_runs_no_stop_method_and_loses_nothing_that_was_written(lab: Lab, command: List[str]) -> None:
+def test_reboot_runs_no_stop_method_and_loses_nothing_that_was_written(lab: Lab, command: list[str]) -> None:
     lab.exec("n1", ["sh", "-c", "echo later > /tank/file"])
     rebooted(lab, command)
     assert stopped(lab) == []
@@ -88,7 +88,7 @@ def test_reboot_runs_no_stop_method_and_loses_nothing_that_was_written(lab: Lab,
 
 
 @pytest.mark.parametrize("command", [["init", "5"], ["init", "0"], ["halt"], ["poweroff"], ["uadmin", "2", "6"]])
-def test_the_power_is_off_after_init_5_and_halt(lab: Lab, command: List[str]) -> None:
+def test_the_power_is_off_after_init_5_and_halt(lab: Lab, command: list[str]) -> None:
     lab.exec("n1", command, check=False)
     until(lambda: "n1" not in lab.init_pids())
 
@@ -110,7 +110,7 @@ def test_init_s_is_the_milestone_single_user_and_init_3_brings_all_back(lab: Lab
     (["init"], "Usage: init"), (["init", "9"], "Usage: init"), (["uadmin"], "Usage: uadmin"),
     (["uadmin", "9", "9"], "Invalid argument"), (["shutdown", "-x"], "Usage: shutdown"),
     (["reboot", "-Z"], "usage: reboot")])
-def test_misuse_is_said_and_the_host_stays_up(lab: Lab, command: List[str], said: str) -> None:
+def test_misuse_is_said_and_the_host_stays_up(lab: Lab, command: list[str], said: str) -> None:
     done = lab.exec("n1", command, check=False)
     assert done.returncode == 1 and said in done.stderr
     assert state(lab, "above") == "online"

@@ -4,7 +4,6 @@ Others may run labs on this machine, so what is counted is what this lab had, an
 """
 import os
 from pathlib import Path
-from typing import Dict, List, Set
 
 import pytest
 
@@ -17,11 +16,11 @@ pytestmark = [pytest.mark.lab, pytest.mark.xdist_group("lab-zones")]
 NAMESPACES = ("mnt", "net", "pid", "uts", "ipc")
 
 
-def processes() -> List[int]:
+def processes() -> list[int]:
     return [int(name) for name in os.listdir("/proc") if name.isdigit() and alive(int(name))]
 
 
-def members(name: str) -> Set[int]:
+def members(name: str) -> set[int]:
     """The lab's own: those of its control groups."""
     found = set()
     for pid in processes():
@@ -33,7 +32,7 @@ def members(name: str) -> Set[int]:
     return found
 
 
-def namespaces(pids: List[int]) -> Set[str]:
+def namespaces(pids: list[int]) -> set[str]:
     found = set()
     for pid in pids:
         for kind in NAMESPACES:
@@ -44,9 +43,9 @@ def namespaces(pids: List[int]) -> Set[str]:
     return found
 
 
-def mounts_anywhere(name: str) -> List[str]:
+def mounts_anywhere(name: str) -> list[str]:
     """Mounts of the lab in whatever mount namespace a process holds."""
-    seen: Dict[str, str] = {}
+    seen: dict[str, str] = {}
     for pid in processes():
         try:
             seen.setdefault(os.readlink(f"/proc/{pid}/ns/mnt"), Path(f"/proc/{pid}/mountinfo").read_text())
@@ -55,7 +54,7 @@ def mounts_anywhere(name: str) -> List[str]:
     return [line for text in seen.values() for line in text.splitlines() if f"/{name}/" in line or f"-{name}" in line]
 
 
-def shared() -> Dict[str, Set[str]]:
+def shared() -> dict[str, set[str]]:
     """What a lab may not change on the host at all: its links and its loop devices in use."""
     loops = {path.name for path in Path("/sys/block").glob("loop*") if (path / "loop/backing_file").exists()}
     return {"links": set(os.listdir("/sys/class/net")), "loops": loops}

@@ -2,7 +2,7 @@
 import os
 import time
 from pathlib import Path
-from typing import Any, Iterator, List
+from typing import Any, Iterator
 
 import pytest
 
@@ -25,7 +25,7 @@ def lab(hosts: Lab) -> Lab:
     return hosts
 
 
-def running(lab: Lab, node: str) -> List[int]:
+def running(lab: Lab, node: str) -> list[int]:
     """Pids on the host of everything in the node's control group."""
     top = lab.places.cgroup(node)
     return [int(pid) for folder, _, _ in os.walk(top) for pid in Path(folder, "cgroup.procs").read_text().split()]
@@ -52,7 +52,7 @@ def test_files_outlive_a_power_cut_but_not_those_of_run_and_tmp(lab: Lab) -> Non
 
 
 @pytest.mark.parametrize("operation", [("1", "1"), ("2", "1"), ("5", "1")])
-def test_uadmin_resets_the_host_at_once_and_it_boots_again(lab: Lab, operation: List[str]) -> None:
+def test_uadmin_resets_the_host_at_once_and_it_boots_again(lab: Lab, operation: list[str]) -> None:
     old = lab.pid("n1")
     processes = running(lab, "n1")
     lab.exec("n1", ["uadmin", *operation], check=False)
@@ -72,7 +72,7 @@ def test_a_host_that_resets_itself_is_on_already_for_who_switches_it_on_just_the
 
 
 @pytest.mark.parametrize("command", [["uadmin", "1", "0"], ["uadmin", "1", "6"], ["uadmin", "2", "0"], ["halt"]])
-def test_a_halted_host_stays_off_until_it_is_switched_on(lab: Lab, command: List[str]) -> None:
+def test_a_halted_host_stays_off_until_it_is_switched_on(lab: Lab, command: list[str]) -> None:
     lab.exec("n1", command, check=False)
     until(lambda: "n1" not in lab.init_pids(), "the host to be off")
     with pytest.raises(LabError, match="is off"):

@@ -3,7 +3,7 @@ import json
 import os
 import subprocess
 from pathlib import Path
-from typing import Iterator, Tuple
+from typing import Iterator
 from xml.etree import ElementTree
 
 import pytest
@@ -19,7 +19,7 @@ def sunlab(*words: str, said: str = "") -> "subprocess.CompletedProcess[str]":
     return subprocess.run([SUNLAB, *words], input=said, capture_output=True, text=True, check=False)
 
 
-def example(folder: Path, name: str) -> Tuple[Path, str]:
+def example(folder: Path, name: str) -> tuple[Path, str]:
     """The example's two files under a lab's name of our own; the scenario's path and that name."""
     lab = f"{name}{os.getpid() % 100000}"
     here = Path(__file__).parents[1]

@@ -1,6 +1,6 @@
 """ipadm and dladm of both systems: what they print, refuse and keep over a boot."""
 import os
-from typing import Iterator, List
+from typing import Iterator
 
 import pytest
 
@@ -31,7 +31,7 @@ def tidy(hosts: Hosts) -> Iterator[None]:
                 hosts.sh(node, f"ipadm delete-addr {name}")
 
 
-def objects(hosts: Hosts, node: str) -> List[str]:
+def objects(hosts: Hosts, node: str) -> list[str]:
     return hosts.sh(node, "ipadm show-addr -p -o addrobj").splitlines()
 
 

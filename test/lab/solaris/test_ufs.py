@@ -2,7 +2,7 @@
 import fcntl
 import subprocess
 from pathlib import Path
-from typing import Iterator, List
+from typing import Iterator
 
 import pytest
 
@@ -41,7 +41,7 @@ def sh(lab: Lab, node: str, line: str, status: int = 0) -> str:
     return done.stdout + done.stderr
 
 
-def loops(lab: Lab) -> List[str]:
+def loops(lab: Lab) -> list[str]:
     """The loop devices of this lab: what is on them. Sources: linux/loop.h, LOOP_GET_STATUS64."""
     found = []
     for device in Path("/dev").glob("loop[0-9]*"):

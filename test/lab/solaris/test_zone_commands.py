@@ -6,7 +6,7 @@ import os
 import re
 import signal
 import subprocess
-from typing import Iterator, List
+from typing import Iterator
 
 import pytest
 
@@ -251,7 +251,7 @@ def test_a_solaris_zone_has_an_instance_and_an_automatic_interface_with_an_addre
 
 
 def mac(text: str) -> str:
-    found: List[str] = re.findall(r"02:08:20:[0-9a-f:]{8}", text)
+    found: list[str] = re.findall(r"02:08:20:[0-9a-f:]{8}", text)
     return found[0] if found else ""
 
 

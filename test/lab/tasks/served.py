@@ -1,7 +1,7 @@
 """A cluster whose coordinators end and begin while its hosts go on."""
 from functools import partial
 from pathlib import Path
-from typing import Iterator, List, Tuple
+from typing import Iterator
 
 from lab.shared_pool import service_state
 from lab.site import COORDINATOR, RESTARTS_WITHIN_S, Site
@@ -48,11 +48,11 @@ class Served(Site):
         self.disabled(last)
         assert self.lab.init_pids() == self.inits and self.running() == []
 
-    def running(self) -> List[str]:
+    def running(self) -> list[str]:
         return [node for node in self.nodes if f"10.{NET}.0.100" in self.sh(node, "ipadm show-addr")]
 
 
-def up(file: Path, nodes: Tuple[str, ...]) -> Iterator[Served]:
+def up(file: Path, nodes: tuple[str, ...]) -> Iterator[Served]:
     with Lab.up(file) as lab:
         for node in nodes:
             lab.wait_booted(node, 60)

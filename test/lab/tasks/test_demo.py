@@ -4,7 +4,7 @@ import os
 import subprocess
 import sys
 from pathlib import Path
-from typing import Iterator, Tuple
+from typing import Iterator
 
 import pytest
 
@@ -24,7 +24,7 @@ def run(*argv: object, cwd: Path) -> str:
 
 
 @pytest.fixture(scope="module")
-def installed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Tuple[Path, Path]]:
+def installed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, Path]]:
     """A folder elsewhere, and the environment in it."""
     top = tmp_path_factory.mktemp("elsewhere")
     pip = [sys.executable, "-m", "pip", "-q", "--disable-pip-version-check"]
@@ -33,7 +33,7 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Tuple[Path, 
     yield top, top / "env"
 
 
-def test_every_file_of_the_library_the_lab_and_the_demo_is_there(installed: Tuple[Path, Path]) -> None:
+def test_every_file_of_the_library_the_lab_and_the_demo_is_there(installed: tuple[Path, Path]) -> None:
     top, env = installed
     site = next(env.glob("lib/python3*/site-packages"))
     run("sh", "-c", f"git -C '{TOP}' archive HEAD lib | tar x", cwd=top)
@@ -45,14 +45,14 @@ def test_every_file_of_the_library_the_lab_and_the_demo_is_there(installed: Tupl
         assert there.suffix == ".py" or os.access(there, os.X_OK) == os.access(path, os.X_OK), there
 
 
-def test_the_installed_command_checks_a_configuration(installed: Tuple[Path, Path]) -> None:
+def test_the_installed_command_checks_a_configuration(installed: tuple[Path, Path]) -> None:
     top, env = installed
     file = next(env.glob("lib/python3*/site-packages/sunlab/demo/files/cluster.yaml"))
     assert "cluster shop is good" in run(env / "bin/sundog", "check", file, cwd=top)
 
 
 @pytest.mark.lab
-def test_the_demo_fails_over_without_losing_a_write_or_running_anything_twice(installed: Tuple[Path, Path]) -> None:
+def test_the_demo_fails_over_without_losing_a_write_or_running_anything_twice(installed: tuple[Path, Path]) -> None:
     top, env = installed
     run(env / "bin/sunlab", "demo", "--json", top / "out.json", cwd=top)
     facts = json.loads((top / "out.json").read_text())

@@ -3,7 +3,7 @@ import os
 import re
 import time
 from pathlib import Path
-from typing import Iterator, List
+from typing import Iterator
 
 import pytest
 
@@ -27,7 +27,7 @@ def steps(page: str) -> Iterator[Step]:
             yield Step(host, rest[:end], rest[end:].rstrip("\n"))
 
 
-def masked(text: str) -> List[str]:
+def masked(text: str) -> list[str]:
     """Without colours, and what is another each time: the code, times, who leads, a name that was made up."""
     text = re.sub(r"[^\n]*\r\x1b\[K", "", text)         # the present step, taken away when it is done
     text = CODE.sub("CODE", re.sub(r"\x1b\[\d*m|\r|\*", "", text))

@@ -1,7 +1,7 @@
 """`node add` and `node remove` either work whole, as one version, or are refused with nothing changed."""
 import json
 from pathlib import Path
-from typing import Any, Dict, Iterator, List
+from typing import Any, Iterator
 
 import pytest
 
@@ -32,7 +32,7 @@ def site(tmp_path: Path) -> Iterator[Site]:
         yield site
 
 
-def sundog(site: Site, node: str, words: str) -> Dict[str, Any]:
+def sundog(site: Site, node: str, words: str) -> dict[str, Any]:
     done = site.lab.exec(node, ["/bin/sh", "-c", f"sundog {words} --json"], check=False, timeout=WITHIN_S)
     return dict(json.loads(done.stdout))
 
@@ -42,7 +42,7 @@ def until_in_force(site: Site, version: int, *nodes: str) -> None:
         site.control(node).ask(op="versions", here=True)["here"] == version for node in nodes), WITHIN_S)
 
 
-def history(site: Site, node: str) -> List[Dict[str, Any]]:
+def history(site: Site, node: str) -> list[dict[str, Any]]:
     return list(sundog(site, node, "rollback --list")["versions"])
 
 

@@ -7,7 +7,7 @@ or for a service that is not there; with --sync-actuators it waits by -s and -T,
 import os
 import subprocess
 from pathlib import Path
-from typing import Dict, Iterator
+from typing import Iterator
 
 import pytest
 
@@ -43,7 +43,7 @@ class Image:
     def call(self, *argv: str) -> "subprocess.CompletedProcess[str]":
         return self.lab.exec("n1", list(argv), check=False)
 
-    def properties(self, fmri: str) -> Dict[str, str]:
+    def properties(self, fmri: str) -> dict[str, str]:
         done = self.call("/usr/bin/svcprop", "-c", fmri)
         if done.returncode:
             return {}

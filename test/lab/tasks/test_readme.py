@@ -6,7 +6,7 @@ import subprocess
 import sys
 from functools import partial
 from pathlib import Path
-from typing import Iterator, List, Tuple
+from typing import Iterator
 
 import pytest
 
@@ -48,12 +48,12 @@ def start(host, p, permit):
 SLOW_START = "import time; time.sleep(2.5); gc.disable()"
 
 
-def blocks(heading: str) -> List[str]:
+def blocks(heading: str) -> list[str]:
     section = README.partition(f"## {heading}\n")[2].partition("\n## ")[0]
     return re.findall(r"(?ms)^```\w*\n(.*?)^```$", section)
 
 
-def commands(block: str) -> Iterator[Tuple[str, str]]:
+def commands(block: str) -> Iterator[tuple[str, str]]:
     """Each line, with the host that its comment names: n1 if it names none."""
     for line in block.splitlines():
         named = re.search(r"# on (n\d|each host)", line)
@@ -129,7 +129,7 @@ def serves(site: Site, host: str) -> None:
     site.lab.exec("client", ["ping", "-c", "1", "-w", "60", "10.0.0.100"], timeout=WITHIN_S)
 
 
-def versions(site: Site, host: str) -> List[str]:
+def versions(site: Site, host: str) -> list[str]:
     return [node["version"] for node in site.status(host).get("nodes", {}).values()]
 
 

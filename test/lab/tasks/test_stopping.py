@@ -1,7 +1,7 @@
 """Coordinators that are disabled, a stopped cluster, a renamed host, other time-outs: no host that serves is reset."""
 import json
 import shlex
-from typing import Iterator, List
+from typing import Iterator
 
 import pytest
 
@@ -67,11 +67,11 @@ def test_a_renamed_host_whose_key_file_is_spoilt_gets_its_coordinator_back_and_c
     assert three.lab.init_pids() == three.inits
 
 
-def lines(heading: str) -> List[str]:
+def lines(heading: str) -> list[str]:
     return [shlex.join(words) for words in task(heading)]
 
 
-def limits(site: Site) -> List[int]:
+def limits(site: Site) -> list[int]:
     """SMF's, of the server's start and stop."""
     said = site.sh("n1", f"for m in start stop; do svcprop -p $m/timeout_seconds {SERVER}; done")
     return [int(word) for word in said.split()]

@@ -3,7 +3,7 @@ import json
 import os
 import signal
 import subprocess
-from typing import IO, Iterator, List
+from typing import IO, Iterator
 
 import pytest
 
@@ -58,7 +58,7 @@ def lab() -> Iterator[Lab]:
             server.kill()
 
 
-def traces(lab: Lab, node: str) -> List[str]:
+def traces(lab: Lab, node: str) -> list[str]:
     return lab.exec(node, ["/bin/sh", "-c", TRACES], check=False).stdout.splitlines()
 
 

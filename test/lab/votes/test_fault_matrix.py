@@ -5,7 +5,7 @@ Once with no more than that, and once with a serial line, heartbeats on the part
 import json
 import time
 from pathlib import Path
-from typing import Callable, Dict, List, Optional, Tuple
+from typing import Callable, Optional
 
 import pytest
 import yaml
@@ -38,7 +38,7 @@ def disk_of_both(lab: Lab, fault: str = "fail") -> None:
 
 
 #: Name -> what breaks; no owner needs to feel it. A fault concerns the owner, n1, or what both share.
-HARMLESS: Dict[str, Callable[[Lab], None]] = {
+HARMLESS: dict[str, Callable[[Lab], None]] = {
     "other node": lambda lab: lab.kill("n2"),
     "private LAN": lambda lab: lab.cut("n1", "private"),
     "public LAN": lambda lab: lab.cut("n1", "public"),
@@ -48,7 +48,7 @@ HARMLESS: Dict[str, Callable[[Lab], None]] = {
 }
 
 
-def holders(site: Kept) -> List[str]:
+def holders(site: Kept) -> list[str]:
     """The nodes whose kernel has the group's address."""
     return [node for node in NODES if site.has_address(node)]
 
@@ -147,7 +147,7 @@ def whole(keeper: Keeper) -> Kept:
 
 
 #: Name -> what breaks, and how it is mended.
-EQUIPPED: Dict[str, Tuple[Callable[[Lab], None], Callable[[Lab], None]]] = {
+EQUIPPED: dict[str, tuple[Callable[[Lab], None], Callable[[Lab], None]]] = {
     "private LAN": (lambda lab: lab.cut("n1", "private"), Lab.heal),
     "public LAN": (lambda lab: lab.cut("n1", "public"), Lab.heal),
     "all networks": (lambda lab: lab.cut("n1"), Lab.heal),

@@ -2,7 +2,7 @@
 import json
 from pathlib import Path
 from subprocess import PIPE
-from typing import Any, Dict, List, Tuple
+from typing import Any
 
 import pytest
 import yaml
@@ -27,26 +27,26 @@ def bmc(node: str) -> str:
     return f"172.31.{NET}.{node[1:]}"
 
 
-def ipmi(node: str) -> Dict[str, Any]:
+def ipmi(node: str) -> dict[str, Any]:
     return {"type": "ipmi", "address": bmc(node), "user": "admin", "password_file": PASSWORD, "cipher": 3,
             "timeout": "10s"}
 
 
-def redfish(node: str) -> Dict[str, Any]:
+def redfish(node: str) -> dict[str, Any]:
     return {"type": "redfish", "address": bmc(node), "user": "admin", "password_file": PASSWORD,
             "certificate": "unchecked"}
 
 
-def agent(node: str) -> Dict[str, Any]:
+def agent(node: str) -> dict[str, Any]:
     options = {"ip": bmc(node), "username": "admin", "lanplus": "1", "cipher": "3"}
     return {"type": "agent", "agent": "fence_ipmilan", "options": options, "password_file": PASSWORD, "timeout": "30s"}
 
 
-def manual(_: str) -> Dict[str, Any]:
+def manual(_: str) -> dict[str, Any]:
     return {"type": "manual"}
 
 
-def each(*levels: Any) -> Dict[str, List[Dict[str, Any]]]:
+def each(*levels: Any) -> dict[str, list[dict[str, Any]]]:
     """The section `fence`: these levels for every node."""
     return {node: [level(node) for level in levels] for node in NODES}
 
@@ -80,7 +80,7 @@ def site(keeper: Keeper) -> Kept:
     return keeper.site(fenced, Kept)
 
 
-def group(site: Kept, name: str) -> Dict[str, Any]:
+def group(site: Kept, name: str) -> dict[str, Any]:
     """What n2 knows of a group; nothing while it does not answer."""
     return dict(site.status("n2").get("groups", {}).get(name, {}))
 
@@ -89,14 +89,14 @@ def goes_elsewhere(site: Kept) -> None:
     site.until("the group is online elsewhere", lambda: site.owner("n2") in ("n2", "n3"), PATIENCE_S)
 
 
-def is_switched_off_and_on(site: Kept, proofs: Tuple[str, ...] = (Device.done,)) -> None:
+def is_switched_off_and_on(site: Kept, proofs: tuple[str, ...] = (Device.done,)) -> None:
     goes_elsewhere(site)
     assert site.lab.init_pids().get("n1") != site.inits["n1"]
     assert [text.endswith(proofs) for text in site.said("FENCED", "n2", "n3")] == [True], site.said("FENCED")
     site.until("n1 is on again", lambda: site.was_reset("n1"), PATIENCE_S)
 
 
-def states(site: Kept) -> List[str]:
+def states(site: Kept) -> list[str]:
     return [one["state"] for one in json.loads(site.sh("n2", "sundog fence test n1 --json"))["n1"]]
 
 

@@ -1,7 +1,6 @@
 """Two hosts with two LANs, one of them IPv6, a serial line and two shared partitions, one of which votes."""
 import os
 from pathlib import Path
-from typing import Dict, List
 
 import pytest
 
@@ -40,9 +39,9 @@ def whole(keeper: Keeper) -> Kept:
     return site
 
 
-def listed(site: Kept, ask: str) -> Dict[str, str]:
+def listed(site: Kept, ask: str) -> dict[str, str]:
     """"TO FROM LINK" -> state, as `sundog link list` says it there."""
-    rows: List[List[str]] = [line.split() for line in site.sh(ask, "sundog link list").splitlines()[1:]]
+    rows: list[list[str]] = [line.split() for line in site.sh(ask, "sundog link list").splitlines()[1:]]
     return {" ".join(row[:3]): row[3] for row in rows if len(row) > 3 and row[0] in NODES}
 
 

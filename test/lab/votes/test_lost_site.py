@@ -1,7 +1,6 @@
 """The sections of docs/disaster-recovery.md on a lost vote disk and a lost site, typed as they stand."""
 import re
 from pathlib import Path
-from typing import List
 
 import pytest
 
@@ -23,7 +22,7 @@ def two_and_a_disk(folder: Path) -> Path:
                   disks=dict.fromkeys((OLD_DISK, NEW_DISK), {"size": "8M", "faults": True}))
 
 
-def steps(heading: str) -> List[Step]:
+def steps(heading: str) -> list[Step]:
     """The commands of the first example under a heading, each with what the page shows of it."""
     block = PAGE.read_text(encoding="utf-8").partition(f"## {heading}\n")[2].split("```")[1]
     return [Step(*found) for found in re.findall(r"^(n\d)# ([^\n]*)\n(.*?)(?=^n\d# |\Z)", block, re.M | re.S)]

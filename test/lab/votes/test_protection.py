@@ -8,7 +8,7 @@ import signal
 import subprocess
 import time
 from pathlib import Path
-from typing import Any, Dict, List
+from typing import Any
 
 import pytest
 
@@ -65,11 +65,11 @@ class Sick(Kept):
     def counts(self) -> None:
         self.until("the watchdog counts", lambda: self.host("n1").get("failfast", {}).get("watchdog") == "counting", 60)
 
-    def pids(self, node: str, words: str) -> List[int]:
+    def pids(self, node: str, words: str) -> list[int]:
         """Pids on this machine, parents first."""
         return sorted(pid for pid in processes(self.lab, node) if words in command_line(pid))
 
-    def host(self, node: str) -> Dict[str, Any]:
+    def host(self, node: str) -> dict[str, Any]:
         return dict(self.status(node).get("host", {}))
 
 
@@ -221,7 +221,7 @@ def watched(keeper: Keeper) -> Watched:
     return keeper.site(with_controllers, Watched)
 
 
-def stop(pids: List[int]) -> None:
+def stop(pids: list[int]) -> None:
     for pid in pids:
         os.kill(pid, signal.SIGSTOP)
 

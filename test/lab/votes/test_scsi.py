@@ -5,7 +5,7 @@ tgtd knows no PREEMPT AND ABORT, so these tests fence by `method: preempt`.
 import json
 import re
 from pathlib import Path
-from typing import Any, Dict, List, Set
+from typing import Any
 
 import pytest
 import yaml
@@ -28,16 +28,16 @@ KEYS = {node: key("site", node) for node in NODES}
 MANUAL = {"type": "manual"}
 
 
-def scsi(**more: Any) -> Dict[str, Any]:
+def scsi(**more: Any) -> dict[str, Any]:
     return {"type": "scsi", "disks": DISKS, "method": "preempt", "timeout": "8s", **more}
 
 
-def ipmi(node: str) -> Dict[str, Any]:
+def ipmi(node: str) -> dict[str, Any]:
     return {"type": "ipmi", "address": f"192.168.{NET}.10{node[1:]}", "user": "admin", "password_file": PASSWORD,
             "cipher": 3, "timeout": "10s"}
 
 
-def each(**more: Any) -> Dict[str, List[Dict[str, Any]]]:
+def each(**more: Any) -> dict[str, list[dict[str, Any]]]:
     """The section `fence`: the disks, then an operator."""
     return {node: [scsi(**more), MANUAL] for node in NODES}
 
@@ -78,7 +78,7 @@ def site(keeper: Keeper) -> Kept:
     return site
 
 
-def keys(site: Site, disk: str, ask: str = "n2") -> Set[int]:
+def keys(site: Site, disk: str, ask: str = "n2") -> set[int]:
     text = site.sh(ask, f"sg_persist --no-inquiry --in --read-keys {disk}", check=False)
     return {int(one, 16) for one in re.findall(r"^ +0x([0-9a-f]+)$", text, re.MULTILINE)}
 

@@ -1,6 +1,6 @@
 """Faults of operators who change the configuration in a storm, and of nodes that do not get it or have another one."""
 from dataclasses import replace
-from typing import TYPE_CHECKING, List
+from typing import TYPE_CHECKING
 
 from simulation.hardware.part import Kind, Part
 from simulation.layout import with_address, with_group
@@ -15,7 +15,7 @@ _MOST_GROUPS = 4
 class ConfigFaults(Part):
     """`Storm` has the rest."""
 
-    def config_kinds(self) -> List[Kind]:
+    def config_kinds(self) -> list[Kind]:
         return [("apply", 2, self.apply), ("other contents", 2, self.other_contents),
                 ("not fetched", 2, self.not_fetched), ("other timeout", 1, self.other_timeout),
                 ("address handed on", 2, self.address_handed_on)]

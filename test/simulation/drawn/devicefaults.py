@@ -1,5 +1,5 @@
 """Faults of clocks that stop or are set, and of fence devices."""
-from typing import TYPE_CHECKING, List, Optional
+from typing import TYPE_CHECKING, Optional
 
 from simulation.hardware.devices import Device
 from simulation.hardware.part import Kind, Part
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 class DeviceFaults(Part):
     """What a storm does to clocks and devices; `Storm` has the rest."""
 
-    def device_kinds(self) -> List[Kind]:
+    def device_kinds(self) -> list[Kind]:
         return [("suspend", 3, self.suspend), ("suspend in a step", 2, self.suspend_in_a_step),
                 ("wall clock set", 2, self.set_wall_clock), ("all wall clocks set", 1, self.set_all_wall_clocks),
                 ("sick device", 8, self.sick_device), ("device out of reach", 3, self.device_out_of_reach),

@@ -1,9 +1,10 @@
 """Everything that can go wrong, drawn by chance: each fault breaks something now and mends it after a while."""
+from collections import deque
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from random import Random
-from typing import Callable, Deque, Dict, List, Mapping, Optional, Sequence, Tuple
+from typing import Callable, Mapping, Optional, Sequence
 
 from simulation.drawn.configfaults import ConfigFaults
 from simulation.drawn.devicefaults import DeviceFaults
@@ -35,10 +36,10 @@ class Storm(TimingFaults, WireFaults, DeviceFaults, ConfigFaults, IllFaults, Lea
         self.world = world
         self.every_s = every_s
         self.random = Draws(Random(world.seed ^ 0x570))
-        self.faults: List[Fault] = []
+        self.faults: list[Fault] = []
         self.over = False
         self.memory = Memory(self)
-        self.kinds: List[Tuple[str, int, Callable[[], bool]]] = [
+        self.kinds: list[tuple[str, int, Callable[[], bool]]] = [
             ("power cut", 6, self.power_cut), ("power cut in a step", 3, self.power_cut_in_a_step),
             ("freeze", 4, self.freeze), ("freeze in a step", 2, self.freeze_in_a_step),
             ("stall", 4, self.stall), ("daemon crash", 5, self.daemon_crash),
@@ -69,9 +70,9 @@ class Storm(TimingFaults, WireFaults, DeviceFaults, ConfigFaults, IllFaults, Lea
                 self.world.timeline.at(fault.at, self._unless_over, partial(self._strike, *replayed(fault)))
 
     @property
-    def counts(self) -> Dict[str, int]:
+    def counts(self) -> dict[str, int]:
         """How many faults of each kind have struck."""
-        counts: Dict[str, int] = {}
+        counts: dict[str, int] = {}
         for fault in self.faults:
             counts[fault.kind] = counts.get(fault.kind, 0) + 1
         return counts
@@ -102,7 +103,7 @@ class Storm(TimingFaults, WireFaults, DeviceFaults, ConfigFaults, IllFaults, Lea
         self._strike(Fault(self.world.now, kind), None)
         self._next()
 
-    def _strike(self, fault: Fault, script: Optional[Deque[object]]) -> None:
+    def _strike(self, fault: Fault, script: Optional[deque[object]]) -> None:
         """A fault that finds nothing to break is none."""
         said = self.world.said
         try:
@@ -310,11 +311,11 @@ class Storm(TimingFaults, WireFaults, DeviceFaults, ConfigFaults, IllFaults, Lea
         return True
 
 
-def _preflight(unfit: Optional[Dict[str, str]] = None) -> Preflight:
+def _preflight(unfit: Optional[dict[str, str]] = None) -> Preflight:
     return Preflight(dict(unfit or {}))
 
 
-def _among(key: str, up: List[Machine]) -> Machine:
+def _among(key: str, up: list[Machine]) -> Machine:
     machine = next((machine for machine in up if machine.key == key), None)
     if machine is None:
         raise Void(key)

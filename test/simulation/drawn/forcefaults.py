@@ -1,5 +1,5 @@
 """A site is lost, an operator forces quorum on the rest, and the lost hosts and vote holders come back later."""
-from typing import List, Sequence
+from typing import Sequence
 
 from simulation.hardware.machine import Machine
 from simulation.hardware.part import Kind, Part
@@ -13,7 +13,7 @@ class ForceFaults(Part):
 
     _forcing = False
 
-    def force_kinds(self) -> List[Kind]:
+    def force_kinds(self) -> list[Kind]:
         return [("site lost", 1, self.site_lost)]
 
     def site_lost(self) -> bool:

@@ -1,5 +1,5 @@
 """Faults of resources that run and do not serve, of the checks that look at them, and of people who hold up a stop."""
-from typing import TYPE_CHECKING, List, Tuple
+from typing import TYPE_CHECKING
 
 from simulation.hardware.ills import Illness
 from simulation.hardware.part import Kind, Part
@@ -15,7 +15,7 @@ _LATE_S = (1.0, 5.0, 30.0)
 class IllFaults(Part):
     """`Storm` has the rest."""
 
-    def ill_kinds(self) -> List[Kind]:
+    def ill_kinds(self) -> list[Kind]:
         return [("cable pulled", 3, self.cable_pulled), ("disks lost", 3, self.disks_lost),
                 ("ill here", 3, self.ill_here), ("ill everywhere", 3, self.ill_everywhere), ("outage", 1, self.outage),
                 ("lying check", 2, self.lying_check), ("late checks", 2, self.late_checks),
@@ -50,12 +50,12 @@ class IllFaults(Part):
             self.later(self.a_while() * 4, mend)
         return self._on_a_machine(lose)
 
-    def _seen_by_preflight(self, machine: "Machine", groups: Tuple[str, ...], why: str) -> None:
+    def _seen_by_preflight(self, machine: "Machine", groups: tuple[str, ...], why: str) -> None:
         """On a host that could take groups, when it looks next; or it does not see that."""
         if self.random.random() < 0.3:
             return
 
-        def show(unfit: Tuple[str, ...]) -> None:
+        def show(unfit: tuple[str, ...]) -> None:
             machine.unfit = dict.fromkeys(unfit, why)
             machine.happen(Preflight(dict(machine.unfit)))
         self.later(self.a_while(), lambda: show(groups))

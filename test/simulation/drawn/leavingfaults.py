@@ -1,5 +1,5 @@
 """An operator disables a coordinator in the middle of whatever else goes on, and enables it again later."""
-from typing import TYPE_CHECKING, Callable, List, Tuple
+from typing import TYPE_CHECKING, Callable
 
 from sundog.core.lead import parting, upkeep
 from sundog.core.ledger.effects import Deactivate
@@ -24,7 +24,7 @@ class LeavingFaults:
     a_while: Callable[[], float]
     _on_a_machine: Callable[[Callable[["Machine"], object]], bool]
 
-    def leaving_kinds(self) -> List[Tuple[str, int, Callable[[], bool]]]:
+    def leaving_kinds(self) -> list[tuple[str, int, Callable[[], bool]]]:
         """Drawn only where a profile gives it a weight."""
         return [("leave", 0, self.leave), ("maintenance", 0, self.maintenance)]
 

@@ -1,6 +1,5 @@
 """Faults of operators who add nodes to the cluster, and take them out, in the middle of whatever else goes on."""
 from dataclasses import replace
-from typing import List
 
 from simulation.hardware.part import Kind, Part
 from sundog.config.model import Cluster, NodeSpec
@@ -17,7 +16,7 @@ _PATIENCE_S = 40.0
 class MemberFaults(Part):
     """`Storm` has the rest."""
 
-    def member_kinds(self) -> List[Kind]:
+    def member_kinds(self) -> list[Kind]:
         """Drawn only where a profile gives them a weight."""
         return [("node joins", 0, self.node_joins), ("node leaves", 0, self.node_leaves)]
 

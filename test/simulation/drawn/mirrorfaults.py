@@ -1,5 +1,4 @@
 """Faults of the two arrays under mirrored pools, and operators who accept a loss."""
-from typing import List
 
 from simulation.hardware.mirrors import Half, Mirror
 from simulation.hardware.part import Kind, Part
@@ -8,7 +7,7 @@ from simulation.hardware.part import Kind, Part
 class MirrorFaults(Part):
     """`Storm` has the rest."""
 
-    def mirror_kinds(self) -> List[Kind]:
+    def mirror_kinds(self) -> list[Kind]:
         weight = 4 if self.world.mirrors.are_used else 0
         return [("half lost", weight, self.half_lost), ("half lost, then the site", weight, self.half_then_site)]
 

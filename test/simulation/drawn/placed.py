@@ -1,7 +1,7 @@
 """Worlds whose groups have placement rules, written as in cluster.yaml."""
 from dataclasses import replace
 from random import Random
-from typing import Any, Dict, Mapping, Sequence
+from typing import Any, Mapping, Sequence
 
 from simulation.layout import with_group
 from sundog.config.model import Cluster, Rules
@@ -25,7 +25,7 @@ def with_rules(cluster: Cluster, groups: Mapping[str, Mapping[str, Any]], capaci
 
 def drawn(cluster: Cluster, names: Sequence[str], draw: Random) -> Cluster:
     """Every kind of rule. The groups fill all nodes but one, so a second fault leaves some without a home."""
-    groups: Dict[str, Dict[str, Any]] = {}
+    groups: dict[str, dict[str, Any]] = {}
     for number in range(3 * (len(names) - 1)):
         place = draw.choice(("order", "spread", "ready"))
         groups[f"g{number}"] = {"nodes": draw.sample(names, len(names)), "place": place, "uses": {"cpu": 1},

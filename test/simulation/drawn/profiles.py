@@ -1,7 +1,7 @@
 """Kinds of runs: what worlds are drawn, how often something breaks, and which faults come more often than others."""
 from dataclasses import dataclass, field
 from random import Random
-from typing import Callable, Dict, List, Mapping, Optional, Tuple
+from typing import Callable, Mapping, Optional
 
 from simulation.drawn import placed
 from simulation.world import World
@@ -53,18 +53,18 @@ class Profile:
     """
     name: str
     about: str
-    nodes: Tuple[int, ...]
-    every_s: Tuple[float, ...] = (4.0,)
+    nodes: tuple[int, ...]
+    every_s: tuple[float, ...] = (4.0,)
     factors: Mapping[str, float] = field(default_factory=dict)
-    disks: Tuple[int, ...] = ()                 # for any count of nodes; none: where nodes cannot break a tie
-    links: Tuple[int, ...] = (1, 1, 2)
-    drifts: Tuple[float, ...] = (0.02, 0.02, 0.05)
+    disks: tuple[int, ...] = ()                 # for any count of nodes; none: where nodes cannot break a tie
+    links: tuple[int, ...] = (1, 1, 2)
+    drifts: tuple[float, ...] = (0.02, 0.02, 0.05)
     weights: Optional[Mapping[str, float]] = None
     honest: Optional[bool] = None
     mirrored: float = 0.0                       # the share of worlds whose pools are mirrors
 
 
-def _more(*kinds: str, by: float = 6.0) -> Dict[str, float]:
+def _more(*kinds: str, by: float = 6.0) -> dict[str, float]:
     return dict.fromkeys(kinds, by)
 
 
@@ -145,7 +145,7 @@ def world_of(seed: int, timeout_s: float = 2.0, profile: str = "mixed") -> World
     return world.fence(*fenced, by=chance(seed + 1).choice(("ipmi", "ipmi", "scsi")))
 
 
-def _voters(world: World, kind: Profile, names: List[str], draw: Random) -> None:
+def _voters(world: World, kind: Profile, names: list[str], draw: Random) -> None:
     """Nodes with a vote and without, and passive holders."""
     count = len(names)
     voting = draw.choice((5, 7)) if count > 7 else 3 if count > 3 and draw.random() < 0.2 else count
@@ -166,7 +166,7 @@ def _targets(world: World, honest: bool, draw: Random) -> None:
     world.pings.hidden = not honest and draw.random() < 0.5
 
 
-def _disks(kind: Profile, voting: int, random: Callable[[], float], choice: Callable[[Tuple[int, ...]], int]) -> int:
+def _disks(kind: Profile, voting: int, random: Callable[[], float], choice: Callable[[tuple[int, ...]], int]) -> int:
     if kind.disks:
         return choice(kind.disks)
     return 1 if voting in (2, 4) or random() < 0.2 else 0

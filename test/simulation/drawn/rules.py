@@ -3,7 +3,6 @@
 P1  no group starts beyond a node's capacity, beside one that it is apart from, away from its partners, or before the
     groups that it is after
 """
-from typing import List
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, STARTING, GroupEntry, Ledger
@@ -27,7 +26,7 @@ def is_early(cluster: Cluster, ledger: Ledger, name: str) -> bool:
     return any(ledger.groups.get(other, GroupEntry()).state != ONLINE for other in cluster.groups[name].rules.after)
 
 
-def wrong_starts(cluster: Cluster, before: Ledger, after: Ledger) -> List[str]:
+def wrong_starts(cluster: Cluster, before: Ledger, after: Ledger) -> list[str]:
     """P1. A group that it is after may begin to stop in the same change."""
     wrong = []
     for name, entry in after.groups.items():
@@ -39,7 +38,7 @@ def wrong_starts(cluster: Cluster, before: Ledger, after: Ledger) -> List[str]:
     return wrong
 
 
-def open_nodes(cluster: Cluster, ledger: Ledger, name: str) -> List[str]:
+def open_nodes(cluster: Cluster, ledger: Ledger, name: str) -> list[str]:
     """The group's nodes on which the rules let it run now."""
     early = is_early(cluster, ledger, name)
     return [node for node in cluster.groups[name].nodes if not early and not broken(cluster, ledger, name, node)]

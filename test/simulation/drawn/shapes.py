@@ -1,5 +1,5 @@
 """The usual shapes of a cluster and the faults that each has to survive: one table for the simulator and the lab."""
-from typing import Any, Dict, Mapping, NamedTuple, Tuple
+from typing import Any, Mapping, NamedTuple
 
 FAULTS = ("owner dies", "standby dies", "resource fails", "host drained")
 
@@ -10,21 +10,21 @@ class Shape(NamedTuple):
     `most`: no host carries more groups after any single fault.
     """
     groups: Mapping[str, Mapping[str, Any]]
-    first: Tuple[int, ...]
+    first: tuple[int, ...]
     most: int
     capacity: Mapping[str, int] = {}
     zones: bool = False
 
     @property
-    def nodes(self) -> Tuple[str, ...]:
+    def nodes(self) -> tuple[str, ...]:
         return tuple(f"n{number + 1}" for number in range(len(self.first)))
 
 
-def _with_standbys(active: int, *standbys: str) -> Dict[str, Dict[str, Any]]:
+def _with_standbys(active: int, *standbys: str) -> dict[str, dict[str, Any]]:
     return {f"g{number}": {"nodes": [f"n{number}", *standbys], "uses": {"cpu": 4}} for number in range(1, active + 1)}
 
 
-def _anywhere(count: int, **keys: Any) -> Dict[str, Dict[str, Any]]:
+def _anywhere(count: int, **keys: Any) -> dict[str, dict[str, Any]]:
     return {f"g{number}": {"nodes": "any", **keys} for number in range(1, count + 1)}
 
 

@@ -1,11 +1,10 @@
 """An operator starts resources of a group by hand, on a host that does not have the group."""
-from typing import List
 
 from simulation.hardware.part import Kind, Part
 
 
 class StrayFaults(Part):
-    def stray_kinds(self) -> List[Kind]:
+    def stray_kinds(self) -> list[Kind]:
         return [("started by hand", 3, self.started_by_hand)]
 
     def started_by_hand(self) -> bool:

@@ -1,6 +1,6 @@
 """Operators stretch time-outs, apply another `timing.timeout`, and stop coordinators under suspended groups."""
 from dataclasses import replace
-from typing import TYPE_CHECKING, List
+from typing import TYPE_CHECKING
 
 from simulation.hardware.part import Kind, Part
 from sundog.config.model import Timing
@@ -29,7 +29,7 @@ def detach(machine: "Machine") -> str:
 
 
 class TimingFaults(Part):
-    def timing_kinds(self) -> List[Kind]:
+    def timing_kinds(self) -> list[Kind]:
         """Drawn only where a profile gives them a weight."""
         return [("stretch", 0, self.stretch), ("apply timeout", 0, self.apply_timeout), ("detach", 0, self.detach)]
 

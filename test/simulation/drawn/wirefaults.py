@@ -1,5 +1,5 @@
 """Faults of links: cuts of one way or both, halves, rings, islands, bad links in one direction; targets lost."""
-from typing import TYPE_CHECKING, Callable, Dict, List, Set, Tuple
+from typing import TYPE_CHECKING, Callable
 
 from simulation.hardware.part import Kind, Part
 from simulation.hardware.wire import Quality
@@ -11,13 +11,13 @@ if TYPE_CHECKING:
 class WireFaults(Part):
     """What a storm does to links; `Storm` has the rest."""
 
-    def wire_kinds(self) -> List[Kind]:
+    def wire_kinds(self) -> list[Kind]:
         return [("cut off", 5, self.cut_off), ("cut pair", 5, self.cut_pair), ("cut one link", 3, self.cut_one_link),
                 ("bad link", 5, self.bad_link), ("bad way", 3, self.bad_way), ("halves", 2, self.halves),
                 ("ring", 1, self.ring), ("heard by some", 2, self.heard_by_some),
                 ("targets lost", 0, self.targets_lost)]
 
-    def _mend_cuts(self, before: Set[Tuple[str, str, str]]) -> Callable[[], None]:
+    def _mend_cuts(self, before: set[tuple[str, str, str]]) -> Callable[[], None]:
         new = self.world.wire.cuts - before
         return lambda: self.world.wire.cuts.difference_update(new)
 
@@ -56,7 +56,7 @@ class WireFaults(Part):
         self.later(self.a_while(), mend)
         return True
 
-    def _mend_after(self, before: Set[Tuple[str, str, str]]) -> bool:
+    def _mend_after(self, before: set[tuple[str, str, str]]) -> bool:
         self.later(self.a_while(), self._mend_cuts(before))
         return True
 
@@ -117,7 +117,7 @@ class WireFaults(Part):
         one, other = self.random.sample(sorted(self.world.machines), 2)
         link = self.random.choice(sorted(self.world.wire.qualities))
         bad = self._bad()
-        ways: Dict[Tuple[str, str, str], Quality] = self.world.wire.ways
+        ways: dict[tuple[str, str, str], Quality] = self.world.wire.ways
         ways[link, one, other] = bad
         self.world.note(one, f"to {other} on {link}: up to {bad.spread_s:.2g} s late, {bad.loss:.0%} lost, "
                              f"{bad.duplicate:.0%} twice")

@@ -1,5 +1,5 @@
 """The health model on real cores: each situation gives its own problems, and H1 notices a model that misses one."""
-from typing import Callable, Set, Tuple
+from typing import Callable
 
 import pytest
 
@@ -18,7 +18,7 @@ from sundog.health.problem import verdict
 SETTLES_S = 8.0
 
 
-def health(world: World) -> Tuple[str, Set[Tuple[str, str, str]]]:
+def health(world: World) -> tuple[str, set[tuple[str, str, str]]]:
     problems = problems_of(world, world.machines[world.leader() or ""])
     return verdict(problems), {problem.key for problem in problems}
 
@@ -82,7 +82,7 @@ def group_fails_everywhere(world: World) -> None:
     (owner_dies_and_cannot_be_fenced, "critical",
      {("group-owner-down", "web", "n2"), ("node-down", "n2", "n2"), ("fence-device-failed", "ipmi", "n2")})])
 def test_a_fault_gives_its_problems_and_no_others(fault: Callable[[World], None], expected: str,
-                                                  problems: Set[Tuple[str, str, str]]) -> None:
+                                                  problems: set[tuple[str, str, str]]) -> None:
     world = pair()
     fault(world)
     assert health(world.run(SETTLES_S)) == (expected, problems)
@@ -118,7 +118,7 @@ def test_a_group_that_fails_on_every_node_is_critical() -> None:
 
 def test_planned_work_is_never_critical_and_every_problem_of_it_is_planned() -> None:
     world = pair()
-    seen: Set[str] = set()
+    seen: set[str] = set()
 
     def is_planned_until(done: Callable[[], object]) -> bool:
         problems = problems_of(world, world.machines["n1"])
@@ -152,7 +152,7 @@ def test_a_group_that_its_final_action_has_stopped_is_critical() -> None:
     assert world.entry("web").wanted == "offline" and health(world) == ("critical", {("group-down", "web", "")})
 
 
-def nothing(*_: object) -> Tuple[()]:
+def nothing(*_: object) -> tuple[()]:
     return ()
 
 

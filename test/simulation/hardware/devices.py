@@ -1,5 +1,5 @@
 """A device that switches one host off and on: slow, failing, hanging, late to say so, out of reach of some nodes."""
-from typing import TYPE_CHECKING, Set
+from typing import TYPE_CHECKING
 
 from sundog.config.model import FenceLevel
 from sundog.core.ledger import effects
@@ -21,7 +21,7 @@ class Device:
         self.node = node
         self.orders = 0
         self.over = -1                                  # the last boot of the host that is known to have ended
-        self.unreachable: Set[str] = set()              # machines without a way to it
+        self.unreachable: set[str] = set()              # machines without a way to it
         self.mend()
 
     def mend(self) -> None:

@@ -17,7 +17,7 @@ L2  no host of the sound part is reset, but for a stop that failed, or where one
 """
 from collections import Counter
 from itertools import combinations
-from typing import TYPE_CHECKING, Dict, FrozenSet, List, Sequence, Set, Tuple
+from typing import TYPE_CHECKING, Sequence
 
 from simulation.drawn.rules import open_nodes
 from sundog.config.sections.holders import ENSEMBLE
@@ -46,14 +46,14 @@ class Health:
         self.long_s = _LONG * timeout_s
         self._every_s = timeout_s / 4
         self._latest_s = _LATEST * timeout_s
-        self._apart: Dict[FrozenSet[str], float] = {}           # two hosts -> when a frame last was lost or late
-        self._no_path: Dict[Tuple[str, str], float] = {}        # disk, host -> when it last did not reach it
+        self._apart: dict[frozenset[str], float] = {}           # two hosts -> when a frame last was lost or late
+        self._no_path: dict[tuple[str, str], float] = {}        # disk, host -> when it last did not reach it
         self._outsider_at = NEVER                               # when a host outside of the sound part last led
-        self._elected: Dict[str, float] = {}                    # node -> when a holder last came to obey it
-        self._lagged: Dict[str, float] = {}                     # host -> when it last had not got the configuration
-        self._labels: Dict[str, int] = {}                       # disk -> how often it was labelled, at the last look
-        self._well: Dict[str, float] = {}                       # group -> when it last was online, or excused
-        self._served: Dict[str, float] = {}                     # the same, where of failures only those to start excuse
+        self._elected: dict[str, float] = {}                    # node -> when a holder last came to obey it
+        self._lagged: dict[str, float] = {}                     # host -> when it last had not got the configuration
+        self._labels: dict[str, int] = {}                       # disk -> how often it was labelled, at the last look
+        self._well: dict[str, float] = {}                       # group -> when it last was online, or excused
+        self._served: dict[str, float] = {}                     # the same, where of failures only those to start excuse
         world.health = self
         world.timeline.at(world.now, self._look)
 
@@ -117,7 +117,7 @@ class Health:
             for key, until in disk.troubled.items():
                 self._no_path[name, key] = max(until, self._no_path.get((name, key), NEVER))
 
-    def sound(self, elected: str = "") -> Set[str]:
+    def sound(self, elected: str = "") -> set[str]:
         """The hosts of the sound part; none when no majority is sound. `elected`: the node that a holder now obeys."""
         world = self.world
         since = self.world.now - self.long_s
@@ -148,7 +148,7 @@ class Health:
         ruled = world.now < self._outsider_at + world.cluster.timing.timeout_s
         return hosts if able and not ruled and not self._rivalled(hosts, sets) else set()
 
-    def _rivalled(self, hosts: Set[str], sets: Sequence[voters.Lives]) -> bool:
+    def _rivalled(self, hosts: set[str], sets: Sequence[voters.Lives]) -> bool:
         """Could others that are cut off from all of these, though in trouble lately, elect one with the same disks?"""
         world = self.world
         lately = self.world.now - self.world.cluster.timing.timeout_s
@@ -160,7 +160,7 @@ class Health:
 
     # ---- what is asked of it
 
-    def _excused(self, group: str, sound: Set[str]) -> bool:
+    def _excused(self, group: str, sound: set[str]) -> bool:
         world = self.world
         entry = self.world.entry(group)
         if held(world.invariants.latest.upkeep, group) is not None:
@@ -176,11 +176,11 @@ class Health:
             return True
         return self._lags(sound)
 
-    def _lags(self, sound: Set[str]) -> bool:
+    def _lags(self, sound: set[str]) -> bool:
         """Was one of them without the configuration in force, within L?"""
         return any(self._lagged.get(key, NEVER) > self.world.now - self.world.cluster.timing.timeout_s for key in sound)
 
-    def _able(self, group: str, sound: Set[str]) -> List[str]:
+    def _able(self, group: str, sound: set[str]) -> list[str]:
         """The sound hosts that could run the group: one that is kept from its disks may not, until it boots."""
         failed = {failure.node for failure in self.world.entry(group).failures}
         nodes = open_nodes(self.world.cluster, self.world.invariants.latest, group)
@@ -189,7 +189,7 @@ class Health:
                 if one.name in nodes and one.name not in failed and group not in one.unfit and not one.barred
                 and drained(self.world.invariants.latest.upkeep, one.name) is None]
 
-    def _startable(self, group: str, sound: Set[str]) -> List[str]:
+    def _startable(self, group: str, sound: set[str]) -> list[str]:
         """The sound hosts on which its last start has not failed, as long as that counts: illness is no reason."""
         world = self.world
         nodes = open_nodes(self.world.cluster, self.world.invariants.latest, group)

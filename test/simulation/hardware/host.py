@@ -1,5 +1,5 @@
 """One host: power, clocks, failfast, and what its disk keeps. The daemon that runs on it is in machine.py."""
-from typing import TYPE_CHECKING, Any, Callable, Dict, List, Optional, Set, Tuple
+from typing import TYPE_CHECKING, Any, Callable, Optional
 
 from simulation.hardware.ills import Monitor
 from simulation.hardware.smf import Smf
@@ -12,7 +12,7 @@ from sundog.core.vote.voters import AFTER_LOSS
 if TYPE_CHECKING:
     from simulation.world import World
 
-Call = Tuple[Callable[..., None], Tuple[Any, ...]]
+Call = tuple[Callable[..., None], tuple[Any, ...]]
 _DRIFT = 0.05
 _AFTER_S = 0.001                        # what comes of an instant is seen so much later
 
@@ -42,17 +42,17 @@ class Host:
         self.timing = world.cluster.timing              # of its daemon's configuration
         self.pace = self.timing                         # what its daemon goes by
         self.leased_by = self.timing                    # of its daemon's newest lease
-        self.shelf: Set[str] = set()                    # on disk: digests of the configurations kept there
-        self.holders: Dict[str, DiskHolder] = {}        # on disk: holders of this and earlier configurations
+        self.shelf: set[str] = set()                    # on disk: digests of the configurations kept there
+        self.holders: dict[str, DiskHolder] = {}        # on disk: holders of this and earlier configurations
         self.left = ""                                  # why the daemon has left for good
         self.deadline: Optional[float] = None
         self.deadline_by = world.cluster.timing         # of the lease that it is for
         self.smf: Optional[Smf] = None
         self.monitor: Monitor                           # once it has had power
-        self._unfit: Dict[str, str] = {}
-        self.bad_monitors: Tuple[str, ...] = ()         # of the host itself
+        self._unfit: dict[str, str] = {}
+        self.bad_monitors: tuple[str, ...] = ()         # of the host itself
         self.unfit_at = float("-inf")                   # when that changed last
-        self.start_failed_at: Dict[str, float] = {}     # group -> when a start of it has failed here last
+        self.start_failed_at: dict[str, float] = {}     # group -> when a start of it has failed here last
         self.troubled_at = float("-inf")                # when its run was last broken: power, freeze, stall, daemon
         self.wall_s = 0.0                               # by how much the wall clock is wrong
         self.lease_gone_at = float("inf")               # true time: a pause has outlasted the lease that it began under
@@ -62,7 +62,7 @@ class Host:
         self._slept_s = 0.0                             # how long, the last time
         self._dozed_s = 0.0                             # how long in all, since it had its last new lease
         self._failfast_due = float("inf")
-        self._held: List[Call] = []
+        self._held: list[Call] = []
 
     def start_daemon(self) -> None:
         raise NotImplementedError
@@ -81,12 +81,12 @@ class Host:
         self.boot_id = f"{self.key}.{self.boot}"
 
     @property
-    def unfit(self) -> Dict[str, str]:
+    def unfit(self) -> dict[str, str]:
         """Groups that it could not run, and why, as its preflight has it."""
         return self._unfit
 
     @unfit.setter
-    def unfit(self, unfit: Dict[str, str]) -> None:
+    def unfit(self, unfit: dict[str, str]) -> None:
         self._unfit, self.unfit_at = unfit, self.world.now
 
     @property
@@ -117,7 +117,7 @@ class Host:
         """Has it been paused past its lease, and cannot see that yet?"""
         return self.estranged and self.unaware
 
-    def power_on(self, active: Tuple[str, ...] = ()) -> None:
+    def power_on(self, active: tuple[str, ...] = ()) -> None:
         """Boot; `active` groups are started by the host itself, against all rules, before the daemon is there."""
         if self.power:
             return
@@ -173,7 +173,7 @@ class Host:
         """In `delay_s` true seconds, unless the power goes; while the host is frozen it waits for the thaw."""
         self.world.timeline.at(self.world.timeline.now + delay_s, self._due, self.boot, call, args)
 
-    def _due(self, boot: int, call: Callable[..., None], args: Tuple[Any, ...]) -> None:
+    def _due(self, boot: int, call: Callable[..., None], args: tuple[Any, ...]) -> None:
         if boot == self.boot and self.power:
             if self.frozen:
                 self._held.append((call, args))

@@ -3,7 +3,7 @@
 A monitor looks when something may have changed, within `LOOK_S`; what looks in between would find is known.
 """
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Dict, List, Optional, Tuple, Union
+from typing import TYPE_CHECKING, Optional, Union
 
 from sundog.core.ledger.events import RESTART, ResourceIll, ResourceWell
 
@@ -39,7 +39,7 @@ class Ills:
 
     def __init__(self, world: "World") -> None:
         self.world = world
-        self.now: List[Illness] = []
+        self.now: list[Illness] = []
 
     def of(self, host: str, group: str, resource: str) -> Optional[Illness]:
         return next((one for one in self.now if one.strikes(host, group, resource)), None)
@@ -71,7 +71,7 @@ class Monitor:
     def __init__(self, machine: "Machine") -> None:
         self.machine = machine
         self.slow_s = 0.0               # how long it says nothing of what it looks at
-        self._said: Dict[Tuple[str, str], str] = {}     # group, resource -> the cure that it needs, "": none
+        self._said: dict[tuple[str, str], str] = {}     # group, resource -> the cure that it needs, "": none
         self._free_at = 0.0             # what is said later arrives later
         self._run = 0                   # what an earlier run had to say is lost
 

@@ -1,6 +1,6 @@
 """A group as one machine's SMF holds it."""
 from dataclasses import dataclass, field
-from typing import Dict, Iterable, List, Optional, Set
+from typing import Iterable, Optional
 
 from sundog.config.model import Resource
 
@@ -20,18 +20,18 @@ DOWN = "down"
 class Instance:
     """One group here. `order` is what svcadm was told last; `reporting` the run of the daemon that hears the end."""
     name: str
-    resources: List[Resource]
-    states: Dict[str, str]
+    resources: list[Resource]
+    states: dict[str, str]
     order: str = DOWN
     epoch: int = 0
     reporting: Optional[int] = None
     busy: bool = False                  # a method runs
     enabled: bool = False               # the group's own instance
-    active: Set[str] = field(default_factory=set)
-    left: Set[str] = field(default_factory=set)         # what of it a failed start has left
+    active: set[str] = field(default_factory=set)
+    left: set[str] = field(default_factory=set)         # what of it a failed start has left
     sweeping: str = ""
-    again: Set[str] = field(default_factory=set)        # these go down, to come up again
-    paused: Set[str] = field(default_factory=set)       # these go down, and stay so until the configuration changes
+    again: set[str] = field(default_factory=set)        # these go down, to come up again
+    paused: set[str] = field(default_factory=set)       # these go down, and stay so until the configuration changes
     restarts: str = ""                  # the resource that a restart is about
     revives: bool = False               # SMF restarts by itself what has crashed
     gentle: bool = False                # where it does not stop, all of it is started again
@@ -60,7 +60,7 @@ class Instance:
         self.restarts = self.given_up = ""
 
 
-def needing(resources: Iterable[Resource], name: str) -> Set[str]:
+def needing(resources: Iterable[Resource], name: str) -> set[str]:
     """A resource and all that needs it, also by way of others; each comes after what it needs."""
     found = {name}
     for one in resources:

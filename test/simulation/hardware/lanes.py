@@ -5,7 +5,7 @@ are active there: `*` when it could write, else `!`.
 """
 import re
 from collections import deque
-from typing import TYPE_CHECKING, Deque, Dict, Iterator, List, Tuple
+from typing import TYPE_CHECKING, Iterator
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 _SAME = 6                               # a line like one of these before it, with the same lanes, is left out
 
-Line = Tuple[float, Dict[str, str], str, str]       # when, lanes, who, what
+Line = tuple[float, dict[str, str], str, str]       # when, lanes, who, what
 
 
 def line_of(world: "World", key: str, text: str) -> Line:
@@ -38,7 +38,7 @@ def _state(machine: "Machine") -> str:
     return "L" if machine.leads else "."
 
 
-def drawn(lines: List[Line], from_s: float = 0.0, widest: int = 5) -> Iterator[str]:
+def drawn(lines: list[Line], from_s: float = 0.0, widest: int = 5) -> Iterator[str]:
     """The lines to print from a moment on. In a large world only hosts that are mentioned, or not `.`, have a lane."""
     lines = [line for line in lines if line[0] >= from_s]
     if not lines:
@@ -47,7 +47,7 @@ def drawn(lines: List[Line], from_s: float = 0.0, widest: int = 5) -> Iterator[s
              if len(lines[-1][1]) <= widest or any(line[2] == key or line[1].get(key, ".") != "." for line in lines)]
     width = {key: max(len(key), *(len(line[1].get(key, "")) for line in lines)) for key in shown}
     yield f"{'seconds':>9}  " + "  ".join(key.ljust(width[key]) for key in shown) + "  who: what"
-    last: Deque[Tuple[str, str, str]] = deque(maxlen=_SAME)
+    last: deque[tuple[str, str, str]] = deque(maxlen=_SAME)
     left_out = 0
     for at, lanes, who, what in lines:
         cells = "  ".join(lanes.get(key, "").ljust(width[key]) for key in shown)

@@ -1,5 +1,5 @@
 """What a world shows: who is up, what is active where, what the ledger says. Nothing is changed by looking."""
-from typing import TYPE_CHECKING, Dict, List, Mapping, Optional, Tuple
+from typing import TYPE_CHECKING, Mapping, Optional
 
 from simulation.hardware.machine import Machine
 from simulation.hardware.smf import Smf
@@ -17,10 +17,10 @@ class Looking(Layout):
 
     def __init__(self, seed: int, timeout_s: float, links: int, drift: float) -> None:
         super().__init__(seed, timeout_s, links, drift)
-        self._times: Dict[Tuple[str, str, str], float] = {}     # (what, node, group) -> when it happened last
+        self._times: dict[tuple[str, str, str], float] = {}     # (what, node, group) -> when it happened last
 
     @property
-    def members(self) -> List[str]:
+    def members(self) -> list[str]:
         """The hosts that the configuration in force has."""
         return [key for key, machine in self.machines.items() if machine.name in self.cluster.nodes]
 
@@ -33,7 +33,7 @@ class Looking(Layout):
         assert smf is not None, f"{key} has no power"
         return smf
 
-    def active_on(self, group: str) -> List[Machine]:
+    def active_on(self, group: str) -> list[Machine]:
         return [machine for machine in self.machines.values()
                 if machine.power and machine.smf is not None and group in machine.smf.groups
                 and machine.smf.groups[group].active]

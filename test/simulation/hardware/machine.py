@@ -5,7 +5,7 @@ daemon dies, or everything stops in the middle of a step.
 """
 from collections import deque
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Callable, Deque, Dict, Optional, Tuple
+from typing import TYPE_CHECKING, Any, Callable, Optional
 
 from simulation.hardware.host import Call, Host
 from simulation.hardware.rechecks import Rechecker
@@ -39,16 +39,16 @@ class Machine(Host):
         self.rechecker = Rechecker(self)
         self.stalled = False
         self.fetching: Optional[effects.FetchConfig] = None     # the last order
-        self.fuse: Optional[Tuple[int, Callable[["Machine"], None]]] = None
+        self.fuse: Optional[tuple[int, Callable[["Machine"], None]]] = None
         self._stale_step = False                        # what is left of a step was decided before a pause
-        self._effects: Deque[Effect] = deque()
+        self._effects: deque[Effect] = deque()
         self._stores = 0                                # how many of them are a Store
         self._carrying = self._taking = False
-        self._held_daemon: Deque[Call] = deque()
-        self._permits: Dict[int, Tuple[str, str, PermitAnswer]] = {}
+        self._held_daemon: deque[Call] = deque()
+        self._permits: dict[int, tuple[str, str, PermitAnswer]] = {}
         self._asks = self._armed_in = 0
         self._tick_due = self._wake = float("inf")
-        self._carry: Dict[type, Callable[[Any], None]] = {
+        self._carry: dict[type, Callable[[Any], None]] = {
             effects.Send: self._send, effects.Greet: self._greet, effects.Store: self._store,
             effects.WriteDisk: self._write_disk,
             effects.Activate: self._activate, effects.Restart: self._restart, effects.Deactivate: self._deactivate,
@@ -165,7 +165,7 @@ class Machine(Host):
         """As `later`, unless the daemon ends; it also waits while the daemon alone is stalled."""
         self.world.timeline.at(self.world.timeline.now + delay_s, self._due_daemon, self.run, call, args)
 
-    def _due_daemon(self, run: int, call: Callable[..., None], args: Tuple[Any, ...]) -> None:
+    def _due_daemon(self, run: int, call: Callable[..., None], args: tuple[Any, ...]) -> None:
         if run == self.run and self.node is not None:
             if self.frozen or self.stalled:
                 self._held_daemon.append((call, args))
@@ -289,7 +289,7 @@ class Machine(Host):
         self.happen(events.PermitAsked(self._asks, group, resource))
         return True
 
-    def request(self, op: str, group: str = "", node: str = "", digest: str = "", names: Tuple[str, ...] = (),
+    def request(self, op: str, group: str = "", node: str = "", digest: str = "", names: tuple[str, ...] = (),
                 **more: Any) -> str:
         """An operator's command on this host; the answer is found in world.answers under the name returned."""
         self._asks += 1

@@ -3,7 +3,7 @@
 A holder loses its memory only while majorities of every set that may be in force keep theirs: no cluster outlives more.
 """
 from dataclasses import replace
-from typing import TYPE_CHECKING, Callable, List, Optional, Tuple
+from typing import TYPE_CHECKING, Callable, Optional
 
 from simulation.hardware.machine import Machine
 from simulation.world import World
@@ -25,7 +25,7 @@ class Memory:
         self.random = storm.random
         self._applied_at = self._forgot_at = float("-inf")
 
-    def kinds(self) -> List[Tuple[str, int, Callable[[], bool]]]:
+    def kinds(self) -> list[tuple[str, int, Callable[[], bool]]]:
         return [("other voters", 4, self.other_voters), ("lost vote file", 3, self.lost_vote_file),
                 ("older vote file", 2, self.older_vote_file), ("new label", 2, self.new_label)]
 

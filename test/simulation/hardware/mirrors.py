@@ -7,7 +7,7 @@ D1: no pool is imported from a half that lacks acknowledged writes, unless an op
 window of docs/safety.md is open. The window is judged from the outside. It opens when a half drops out, and closes
 once the owner's daemon has run with a lease for one check and `_WINDOW` timeouts since.
 """
-from typing import TYPE_CHECKING, Dict, List, Optional, Tuple
+from typing import TYPE_CHECKING, Optional
 from zlib import crc32
 
 from sundog.core.group import staleness
@@ -50,10 +50,10 @@ class Mirror:
         self.halves = (Half(f"{pool}.east"), Half(f"{pool}.west"))
         self._tree = Vdev(crc32(pool.encode()), tuple(Vdev(half.guid) for half in self.halves))
         self._imports = 0
-        self._found: Tuple[int, Tags] = (0, ())         # by which run of a daemon
+        self._found: tuple[int, Tags] = (0, ())         # by which run of a daemon
 
     @property
-    def serving(self) -> List[Half]:
+    def serving(self) -> list[Half]:
         return [half for half in self.halves if half.is_up and half.is_complete]
 
     @property
@@ -180,7 +180,7 @@ class Mirrors:
         self.world = world
         self.are_used = False
         self.refusals = self.losses = 0
-        self._by_pool: Dict[str, Mirror] = {}
+        self._by_pool: dict[str, Mirror] = {}
 
     def of_pool(self, pool: str) -> Optional[Mirror]:
         if self.are_used and pool not in self._by_pool:

@@ -1,12 +1,12 @@
 """What the parts of a storm may count on: `Storm` puts them together and has these."""
-from typing import TYPE_CHECKING, Callable, Optional, Tuple
+from typing import TYPE_CHECKING, Callable, Optional
 
 if TYPE_CHECKING:
     from simulation.hardware.machine import Machine
     from simulation.script import Draws
     from simulation.world import World
 
-Kind = Tuple[str, int, Callable[[], bool]]      # name, weight, the fault: it says whether there was anything to break
+Kind = tuple[str, int, Callable[[], bool]]      # name, weight, the fault: it says whether there was anything to break
 
 
 class Part:

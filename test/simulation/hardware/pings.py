@@ -4,7 +4,7 @@ While one node does not hear the other for the silence that entitles it, no more
 in a beat, unless `honest` is False: then both may, which is what the weaker mode does not protect from.
 """
 from random import Random
-from typing import TYPE_CHECKING, Dict, Optional, Set, Tuple
+from typing import TYPE_CHECKING, Optional
 
 from sundog.core.ledger.events import Arbitrated
 
@@ -21,11 +21,11 @@ class Pings:
         self.world = world
         self.honest = honest
         self.random: Random = world.random
-        self.unreached: Set[str] = set()                # machines cut off from the targets
+        self.unreached: set[str] = set()                # machines cut off from the targets
         self.hidden = False                             # addresses do not answer the other node
         self._side: Optional["Machine"] = None          # who reaches them while the two do not hear each other
-        self._reached: Dict[str, float] = {}            # machine -> when it last did
-        self._alone: Tuple[str, float] = ("", float("-inf"))    # who last did as the only one that could, and when
+        self._reached: dict[str, float] = {}            # machine -> when it last did
+        self._alone: tuple[str, float] = ("", float("-inf"))    # who last did as the only one that could, and when
 
     def start(self, machine: "Machine") -> None:
         """A daemon has begun: it pings each beat."""
@@ -43,7 +43,7 @@ class Pings:
     def _answered(self, machine: "Machine", began_at: float) -> None:
         machine.happen(Arbitrated(began_at, self._answering(machine)))
 
-    def _answering(self, machine: "Machine") -> Dict[str, str]:
+    def _answering(self, machine: "Machine") -> dict[str, str]:
         """Addresses of groups that are active on a host which is on the LAN."""
         return {} if self.hidden else {group: "10.0.0.100" for other in self.world.machines.values()
                 if other is not machine and other.smf is not None and not other.frozen

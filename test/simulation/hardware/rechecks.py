@@ -1,5 +1,5 @@
 """A daemon checks its host again for the groups that have failed there, as daemon/groups/rechecks.py does."""
-from typing import TYPE_CHECKING, Dict, Optional
+from typing import TYPE_CHECKING, Optional
 
 from sundog.core.group import rechecks
 from sundog.core.ledger.causes import Recheck
@@ -29,11 +29,11 @@ class Rechecker:
             self._running = True
             self.machine.daemon_later(_TAKES_S, self._check, self._due())
 
-    def _due(self) -> Dict[str, Failure]:
+    def _due(self) -> dict[str, Failure]:
         node = self.machine.node
         return {} if node is None else rechecks.due(node.ledger, self.machine.name)
 
-    def _check(self, due: Dict[str, Failure]) -> None:
+    def _check(self, due: dict[str, Failure]) -> None:
         passed = {name: self._passes(name) for name in due}
         self.machine.happen(Rechecked({name: Recheck(due[name].epoch, result, self.machine.bad_monitors)
                                        for name, result in passed.items() if result is not None}))

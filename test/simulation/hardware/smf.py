@@ -11,7 +11,7 @@ time. A gentle stop that somebody holds up is not begun, or all of the group com
 every stop layer by layer: where it dies, the method under way ends, and nothing more goes down or comes up before
 another daemon says so.
 """
-from typing import TYPE_CHECKING, Collection, Dict, List, Optional
+from typing import TYPE_CHECKING, Collection, Optional
 
 from simulation.hardware.instance import BROKEN, DEAD, DOWN, OFF, ON, STARTING, STOPPING, STUCK, UP, Instance, needing
 from sundog.config.model import Group, Resource
@@ -33,7 +33,7 @@ class Smf:
     def __init__(self, machine: "Machine") -> None:
         self.machine = machine
         self.random = machine.world.random
-        self.groups: Dict[str, Instance] = {}
+        self.groups: dict[str, Instance] = {}
         for group in machine.world.known_cluster(machine).groups.values():
             self.add(group)
 
@@ -142,7 +142,7 @@ class Smf:
             elif state == BROKEN:
                 at.states[name] = OFF
 
-    def adopted(self) -> Dict[str, str]:
+    def adopted(self) -> dict[str, str]:
         """What runs here when a daemon starts, as the daemon reads it from svcs."""
         found = {}
         for name, at in self.groups.items():
@@ -165,11 +165,11 @@ class Smf:
         return at is not None and any(thing in one.holds and at.states[one.name] == ON for one in at.resources)
 
     @property
-    def active(self) -> List[str]:
+    def active(self) -> list[str]:
         return [name for name, at in self.groups.items() if at.active]
 
     @property
-    def holds(self) -> Dict[str, str]:
+    def holds(self) -> dict[str, str]:
         """What is active here, by what it is: "pool tank" -> its group."""
         return {thing: name for name, at in self.groups.items() if at.active
                 for one in at.resources if one.name in at.active for thing in one.holds}

@@ -4,7 +4,7 @@ A partition has two slots a writer and overwrites the older one, so a write torn
 A pool is as ZFS shows it: imported by the host named in its label until exported (zpool(8)).
 """
 from random import Random
-from typing import TYPE_CHECKING, Callable, Dict, List, Optional, Set, Tuple
+from typing import TYPE_CHECKING, Callable, Optional
 
 from simulation.timeline import Timeline
 from sundog.core.ledger.effects import WriteDisk
@@ -20,23 +20,23 @@ class Partition:
     """One passive holder, seen by all machines: a disk, a witness or an ensemble, which differ in their timing."""
 
     def __init__(self, name: str, timeline: Timeline, random: Random,
-                 read_back: Callable[["Partition", Block, Tuple[Block, ...]], None], usual_s: float = 0.01) -> None:
+                 read_back: Callable[["Partition", Block, tuple[Block, ...]], None], usual_s: float = 0.01) -> None:
         self.name = name
         self.timeline = timeline
         self.random = random
         self.read_back = read_back
-        self.slots: Dict[str, Block] = {}
+        self.slots: dict[str, Block] = {}
         self.labels = 1                                     # how often it was labelled
         self.slowest_s = self.usual_s = usual_s
         self.failing = 0.0                                  # probability that an exchange fails
-        self.unreachable: Set[str] = set()                  # keys of machines that have lost their path
+        self.unreachable: set[str] = set()                  # keys of machines that have lost their path
         self.hung = False                                   # takes orders and does nothing, until it is released
         self.late_s = float("inf")                          # an exchange that takes longer is a trouble
-        self.troubled: Dict[str, float] = {}                # machine -> until when it waited for such a one, or in vain
-        self._hanging: List[Callable[[], None]] = []
+        self.troubled: dict[str, float] = {}                # machine -> until when it waited for such a one, or in vain
+        self._hanging: list[Callable[[], None]] = []
         self._count = 0
-        self._landed: Dict[str, int] = {}                   # writer -> the newest of its writes that stands there
-        self._busy: Dict[Tuple[str, int], Optional[WriteDisk]] = {}     # (machine, run) -> the newest order that waits
+        self._landed: dict[str, int] = {}                   # writer -> the newest of its writes that stands there
+        self._busy: dict[tuple[str, int], Optional[WriteDisk]] = {}     # (machine, run) -> the newest order that waits
 
     @property
     def life(self) -> str:
@@ -74,7 +74,7 @@ class Partition:
     def _trouble(self, machine: "Machine", for_s: float) -> None:
         self.troubled[machine.key] = max(self.timeline.now + for_s, self.troubled.get(machine.key, 0.0))
 
-    def _begin(self, machine: "Machine", boot: int, at: Tuple[str, int], order: WriteDisk) -> None:
+    def _begin(self, machine: "Machine", boot: int, at: tuple[str, int], order: WriteDisk) -> None:
         if machine.boot != boot or machine.run != at[1]:
             return
         written_in = 0.0005 + self.slowest_s * self.random.random()
@@ -91,7 +91,7 @@ class Partition:
             self._trouble(machine, read_in)
         machine.daemon_later(read_in, self._read, machine, at, order, fails)
 
-    def _write(self, machine: "Machine", at: Tuple[str, int], boot: int, order: WriteDisk, lands: bool,
+    def _write(self, machine: "Machine", at: tuple[str, int], boot: int, order: WriteDisk, lands: bool,
                count: int) -> None:
         """A daemon does not end while its own write is under way; two slots keep the newer of two that overlap."""
         if order.block is None or not lands or machine.boot != boot or count < self._landed.get(machine.name, 0):
@@ -100,7 +100,7 @@ class Partition:
             self._landed[machine.name] = count
             self.slots[machine.name] = paxos.merged(self.slots.get(machine.name), order.block)
 
-    def _read(self, machine: "Machine", at: Tuple[str, int], order: WriteDisk, fails: bool) -> None:
+    def _read(self, machine: "Machine", at: tuple[str, int], order: WriteDisk, fails: bool) -> None:
         waiting = self._busy.pop(at, None)
         if waiting is not None:
             self.exchange(machine, waiting)
@@ -144,7 +144,7 @@ class Pool:
         self.exported = True
 
 
-class Pools(Dict[str, Pool]):
+class Pools(dict[str, Pool]):
     """By name, whatever group they are in."""
 
     def __missing__(self, name: str) -> Pool:

@@ -6,7 +6,7 @@ S1  no group starts beside a copy that a node has reported. A report counts if t
     the sound part and made it 2 L ago. The only exception is a start on that node, of a copy that can be adopted.
 """
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Dict, List, Set, Tuple
+from typing import TYPE_CHECKING
 
 from sundog.core.ledger import formats
 from sundog.core.ledger.events import StraysFound
@@ -30,8 +30,8 @@ class Copy:
 class Strays:
     def __init__(self, world: "World") -> None:
         self.world = world
-        self._copies: Dict[Tuple[str, str], Copy] = {}          # by machine and group
-        self._reporting: Set[str] = set()                       # machines that have ever had one
+        self._copies: dict[tuple[str, str], Copy] = {}          # by machine and group
+        self._reporting: set[str] = set()                       # machines that have ever had one
 
     def start(self, key: str, group: str, adoptable: bool, found_after_s: float = 0.0) -> None:
         """An operator starts something of the group there. The host's next check finds it."""
@@ -50,7 +50,7 @@ class Strays:
         for key, group in list(self._copies):
             self.stop(key, group)
 
-    def of(self, group: str) -> List[Tuple["Machine", Copy]]:
+    def of(self, group: str) -> list[tuple["Machine", Copy]]:
         machines = self.world.machines
         return [(machines[key], copy) for (key, name), copy in self._copies.items()
                 if name == group and machines[key].boot == copy.boot]
@@ -65,7 +65,7 @@ class Strays:
         machine.happen(StraysFound(tuple(StrayReport(group, copy.adoptable, "it runs; stop it")
                                          for group, copy in here.items())))
 
-    def excuses(self, group: str, sound: Set[str]) -> bool:
+    def excuses(self, group: str, sound: set[str]) -> bool:
         """May the group be down for a copy that runs, or for the report of a node that cannot withdraw it?"""
         return bool(self.of(group)) or any(stray.node not in sound for stray in self.world.entry(group).strays)
 

@@ -5,7 +5,7 @@ nothing from a run of the daemon that a later one has replaced, nothing meant fo
 """
 from dataclasses import dataclass, field
 from random import Random
-from typing import TYPE_CHECKING, Dict, List, Optional, Set, Tuple
+from typing import TYPE_CHECKING, Optional
 
 from simulation.timeline import Timeline
 from sundog.core.ledger.frames import Body
@@ -20,7 +20,7 @@ class Frame:
     boot_id: str
     incarnation: int
     body: Optional[Body]
-    came_over: Dict[int, List[str]] = field(default_factory=dict)      # receiver's run -> links
+    came_over: dict[int, list[str]] = field(default_factory=dict)      # receiver's run -> links
 
 
 @dataclass
@@ -37,13 +37,13 @@ class Quality:
 
 
 class Wire:
-    def __init__(self, timeline: Timeline, random: Random, links: Tuple[str, ...]) -> None:
+    def __init__(self, timeline: Timeline, random: Random, links: tuple[str, ...]) -> None:
         self.timeline = timeline
         self._random = random.random
         self.qualities = {link: Quality() for link in links}
-        self.cuts: Set[Tuple[str, str, str]] = set()       # link, from, to: machine keys
-        self.ways: Dict[Tuple[str, str, str], Quality] = {}    # one direction that is not as its link
-        self.machines: Dict[str, List["Machine"]] = {}      # by the name they use
+        self.cuts: set[tuple[str, str, str]] = set()       # link, from, to: machine keys
+        self.ways: dict[tuple[str, str, str], Quality] = {}    # one direction that is not as its link
+        self.machines: dict[str, list["Machine"]] = {}      # by the name they use
         self.frames = 0
 
     def send(self, sender: "Machine", to: str, body: Optional[Body]) -> None:
@@ -68,7 +68,7 @@ class Wire:
         delay = quality.shortest_s + quality.spread_s * self._random()
         self.timeline.at(self.timeline.now + delay, receiver.receive, receiver.run, link, frame)
 
-    def cut(self, one: str, other: str, links: Tuple[str, ...] = (), one_way: bool = False) -> None:
+    def cut(self, one: str, other: str, links: tuple[str, ...] = (), one_way: bool = False) -> None:
         """Cut from `one` to `other` (and back, unless one way) on some links, or on all."""
         for link in links or tuple(self.qualities):
             self.cuts.add((link, one, other))

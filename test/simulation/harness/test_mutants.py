@@ -8,7 +8,7 @@ import re
 from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, Callable, Tuple
+from typing import Any, Callable
 
 import pytest
 
@@ -63,7 +63,7 @@ class Mutant:
     rule: int
     function: str
     broken: Callable[..., Any]
-    scenarios: Tuple[Scenario, ...]
+    scenarios: tuple[Scenario, ...]
 
 
 def confirmed_by_epoch(entry: Any, report: Any) -> bool:

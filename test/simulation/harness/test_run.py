@@ -1,5 +1,5 @@
 """The simulation as a tool: what it says when it is told to end."""
-from typing import Any, List
+from typing import Any
 
 import pytest
 
@@ -8,7 +8,7 @@ from simulation import run
 
 def test_an_interrupted_run_gives_the_summary_of_what_it_has_done(monkeypatch: pytest.MonkeyPatch,
                                                                    capsys: pytest.CaptureFixture[str]) -> None:
-    waits: List[Any] = []
+    waits: list[Any] = []
     wait = run.wait
 
     def interrupted(running: Any, **how: Any) -> Any:
@@ -27,7 +27,7 @@ def test_an_interrupted_run_gives_the_summary_of_what_it_has_done(monkeypatch: p
 @pytest.mark.parametrize(("given", "seeds"), [
     ("--seed 7", [7]), ("--seed 7 --hours 0.5", [7, 8, 9]), ("--seed 0 --hours 0.4", [0, 1]), ("--seeds 4:5", [4, 5]),
     ("", list(range(6)))])
-def test_which_seeds_are_run(given: str, seeds: List[int]) -> None:
+def test_which_seeds_are_run(given: str, seeds: list[int]) -> None:
     assert run.seeds_of(run.arguments_of(given.split())) == seeds
 
 

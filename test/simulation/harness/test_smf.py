@@ -1,5 +1,4 @@
 """The simulated SMF does what the daemon has SMF do: restarts, and stops that are not to be at any price."""
-from typing import Dict, List
 
 import pytest
 
@@ -18,9 +17,9 @@ def world() -> World:
 
 
 @pytest.fixture
-def told(monkeypatch: pytest.MonkeyPatch) -> List[Event]:
+def told(monkeypatch: pytest.MonkeyPatch) -> list[Event]:
     """What comes of orders; the core does not hear of it."""
-    events: List[Event] = []
+    events: list[Event] = []
     happen = Machine.happen
 
     def heard(machine: Machine, event: Event) -> None:
@@ -42,11 +41,11 @@ def stop(world: World, gentle: bool = True) -> World:
     return world
 
 
-def states(world: World) -> Dict[str, str]:
+def states(world: World) -> dict[str, str]:
     return dict(world.smf("n1").groups["web"].states)
 
 
-def course(world: World, told: List[Event]) -> List[Dict[str, str]]:
+def course(world: World, told: list[Event]) -> list[dict[str, str]]:
     """The states of the group's resources until something is told; it must be active all that time."""
     seen = [states(world)]
 
@@ -60,18 +59,18 @@ def course(world: World, told: List[Event]) -> List[Dict[str, str]]:
 
 
 def test_a_restart_takes_down_what_needs_the_resource_and_the_group_is_active_all_the_time(
-        world: World, told: List[Event]) -> None:
+        world: World, told: list[Event]) -> None:
     assert course(restart(world, "data"), told) == [
         {"data": "on", "ip": "stopping"}, {"data": "stopping", "ip": "off"}, {"data": "starting", "ip": "off"},
         {"data": "on", "ip": "starting"}, UP]
     assert told == [Restarted("web", 1, "data", True)]
 
 
-def test_what_the_restarted_resource_needs_is_left_alone(world: World, told: List[Event]) -> None:
+def test_what_the_restarted_resource_needs_is_left_alone(world: World, told: list[Event]) -> None:
     assert {one["data"] for one in course(restart(world, "ip"), told)} == {"on"}
 
 
-def test_a_restart_whose_start_fails_says_so_and_the_next_one_helps(world: World, told: List[Event]) -> None:
+def test_a_restart_whose_start_fails_says_so_and_the_next_one_helps(world: World, told: list[Event]) -> None:
     world.failing.add(("n1", "web", "start"))
     restart(world, "ip").run(until=lambda: bool(told))
     world.failing.clear()
@@ -80,13 +79,13 @@ def test_a_restart_whose_start_fails_says_so_and_the_next_one_helps(world: World
 
 
 def test_what_does_not_stop_for_a_restart_stays_and_the_rest_comes_up_beside_it(
-        world: World, told: List[Event]) -> None:
+        world: World, told: list[Event]) -> None:
     world.held.add(("n1", "web"))
     restart(world, "data").run(until=lambda: bool(told))
     assert [one.ok for one in told if isinstance(one, Restarted)] == [False] and states(world) == UP
 
 
-def test_a_restart_whose_daemon_dies_stops_no_further_until_another_says_more(world: World, told: List[Event]) -> None:
+def test_a_restart_whose_daemon_dies_stops_no_further_until_another_says_more(world: World, told: list[Event]) -> None:
     restart(world, "data").kill_daemon("n1", back_in_s=None)
     world.run(1)
     assert states(world) == {"data": "on", "ip": "off"}
@@ -98,7 +97,7 @@ def test_a_restart_whose_daemon_dies_stops_no_further_until_another_says_more(wo
 
 @pytest.mark.parametrize("seen", [0.0, 1.0], ids=["found when it stops", "found before"])
 def test_a_gentle_stop_that_is_held_up_leaves_all_of_it_running(
-        seen: float, world: World, told: List[Event], monkeypatch: pytest.MonkeyPatch) -> None:
+        seen: float, world: World, told: list[Event], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(smf, "_SEEN", seen)
     world.held.add(("n1", "web"))
     passed = course(stop(world), told)
@@ -106,13 +105,13 @@ def test_a_gentle_stop_that_is_held_up_leaves_all_of_it_running(
     assert states(world) == UP and (len(passed) == 1) == bool(seen)
 
 
-def test_any_other_stop_that_is_held_up_fails(world: World, told: List[Event]) -> None:
+def test_any_other_stop_that_is_held_up_fails(world: World, told: list[Event]) -> None:
     world.held.add(("n1", "web"))
     stop(world, gentle=False).run(until=lambda: bool(told))
     assert told == [Deactivated("web", 1, False, "a resource does not stop")]
 
 
-def test_a_gentle_stop_whose_daemon_dies_leaves_the_lower_layers(world: World, told: List[Event],
+def test_a_gentle_stop_whose_daemon_dies_leaves_the_lower_layers(world: World, told: list[Event],
                                                                  monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(smf, "_SEEN", 0.0)
     world.held.add(("n1", "web"))

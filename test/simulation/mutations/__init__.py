@@ -1,8 +1,7 @@
 """Guards of the core, each taken out by one small change of its source. The simulator must miss every one of them."""
-from typing import Tuple
 
 from simulation.mutations import cures, groups, parts, rights, two, voting
 from simulation.mutations.mutation import Mutation
 
-MUTATIONS: Tuple[Mutation, ...] = (*voting.MUTATIONS, *rights.MUTATIONS, *groups.MUTATIONS, *cures.MUTATIONS,
+MUTATIONS: tuple[Mutation, ...] = (*voting.MUTATIONS, *rights.MUTATIONS, *groups.MUTATIONS, *cures.MUTATIONS,
                                   *two.MUTATIONS, *parts.MUTATIONS)

@@ -1,5 +1,4 @@
 """What is done about ill resources and about stops that are held up: by the owner, by the leader, in the ledger."""
-from typing import Tuple
 
 from simulation.mutations.mutation import Mutation, of
 
@@ -45,4 +44,4 @@ STOPS = (*of(
     "group/permits",
     (" and not (entry.state == STOPPING and entry.gentle)", "")))
 
-MUTATIONS: Tuple[Mutation, ...] = (*ILLS, *RELIEF, *RECOVERY, *STOPS)
+MUTATIONS: tuple[Mutation, ...] = (*ILLS, *RELIEF, *RECOVERY, *STOPS)

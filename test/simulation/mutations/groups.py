@@ -1,5 +1,4 @@
 """What keeps groups on their way: agents, moves, plans, fences."""
-from typing import Tuple
 
 from simulation.mutations.mutation import Mutation, of
 
@@ -159,6 +158,6 @@ FENCE_REQUESTS = of(
     ("> view.now - view.cluster.timing.timeout_s", "> view.now - 0.1 * view.cluster.timing.timeout_s",
      "defence in depth: a node that was heard lately is in the cluster yet, and of that no word is taken either"))
 
-MUTATIONS: Tuple[Mutation, ...] = tuple(
+MUTATIONS: tuple[Mutation, ...] = tuple(
     one for group in (LEDGER, AGENT, CONTENTS, REQUESTS, MOVES, PLAN, NODE, LEADERSHIP, RECOVERY, PROOFS, FENCING,
                       FENCE_REQUESTS, PLACING) for one in group)

@@ -1,6 +1,6 @@
 """A guard of the core, taken out by one small change of its source."""
 from dataclasses import dataclass
-from typing import Iterator, Tuple
+from typing import Iterator
 
 
 @dataclass(frozen=True)
@@ -29,5 +29,5 @@ def short(text: str) -> str:
     return " ".join(text.split()) or "nothing"
 
 
-def of(module: str, *changes: Tuple[str, ...]) -> Iterator[Mutation]:
+def of(module: str, *changes: tuple[str, ...]) -> Iterator[Mutation]:
     return (Mutation(module, *change) for change in changes)

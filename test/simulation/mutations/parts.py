@@ -1,9 +1,8 @@
 """Guards in the parts of a node and of its vote."""
-from typing import Tuple
 
 from simulation.mutations.mutation import Mutation, of
 
-MUTATIONS: Tuple[Mutation, ...] = (
+MUTATIONS: tuple[Mutation, ...] = (
     *of("heartbeats",
         (" or (entry.epoch and known[group].holds != entry.holds)", ""),
         ("if not self._following.lags_for_long(now):", "if True:"),

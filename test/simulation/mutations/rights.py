@@ -1,5 +1,4 @@
 """What keeps the right to have groups active: leases, deadlines, permits, who is in the cluster and who is out."""
-from typing import Tuple
 
 from simulation.mutations.mutation import Mutation, of
 
@@ -103,5 +102,5 @@ HEARING = of(
      "        if True:\n            self._voting.answered"),
     (" \\\n            or join.is_restored(*of, event.incarnation, self._state.ledger)", ""))
 
-MUTATIONS: Tuple[Mutation, ...] = tuple(
+MUTATIONS: tuple[Mutation, ...] = tuple(
     one for group in (LEASE, FOLLOWING, STANDING, JUMPS, TAKEOVER, JOIN, PERMITS, MEMBERSHIP, HEARING) for one in group)

@@ -1,5 +1,4 @@
 """What keeps two nodes with a ping arbiter (rule 9)."""
-from typing import Tuple
 
 from simulation.mutations.mutation import Mutation, of
 
@@ -83,4 +82,4 @@ OTHERS = (
          "defence in depth: what it runs keeps it out, and when nothing is active any more it forgets at once"),
         ("settled_at = max(settled_at, view.led_at + ledger.wait_s(view.cluster.timing))", "pass")))
 
-MUTATIONS: Tuple[Mutation, ...] = (*ARBITER, *ALONE, *DOUBLE, *OTHERS)
+MUTATIONS: tuple[Mutation, ...] = (*ARBITER, *ALONE, *DOUBLE, *OTHERS)

@@ -1,5 +1,4 @@
 """What keeps the ledger one, and leaders one after another."""
-from typing import Tuple
 
 from simulation.mutations.mutation import Mutation, of
 
@@ -158,5 +157,5 @@ DISKS = of(
     ("if disk.life != life:", "if False:",
      "defence in depth: a disk of another life has no vote until a leader has taken it in"))
 
-MUTATIONS: Tuple[Mutation, ...] = tuple(
+MUTATIONS: tuple[Mutation, ...] = tuple(
     one for group in (AUTHORITY, HOLDER, PAXOS, MEMORIES, VOTERS, ELECTORATE, TURNS, VOTING, DISKS) for one in group)

@@ -1,6 +1,5 @@
 """The judge of the ledger must see a fork when there is one, and none where there is none."""
 from dataclasses import replace
-from typing import List, Tuple
 
 import pytest
 
@@ -17,21 +16,21 @@ def block(writer: str, number: int, ledger: Ledger) -> Block:
 
 
 @pytest.fixture
-def chosen() -> List[Tuple[Ledger, Ledger]]:
+def chosen() -> list[tuple[Ledger, Ledger]]:
     return []
 
 
 @pytest.fixture
-def ballots(chosen: List[Tuple[Ledger, Ledger]]) -> Ballots:
+def ballots(chosen: list[tuple[Ledger, Ledger]]) -> Ballots:
     return Ballots(("a", "b", "c"), lambda before, after: chosen.append((before, after)))
 
 
-def accept(ballots: Ballots, holder: str, one: Block, begun: Tuple[int, str] = (0, "")) -> None:
+def accept(ballots: Ballots, holder: str, one: Block, begun: tuple[int, str] = (0, "")) -> None:
     ballots.accept(holder, f"{holder}.1", one, max(begun, one.mbal))
 
 
 def test_a_value_is_chosen_by_a_majority_under_one_ballot(ballots: Ballots,
-                                                          chosen: List[Tuple[Ledger, Ledger]]) -> None:
+                                                          chosen: list[tuple[Ledger, Ledger]]) -> None:
     accept(ballots, "a", block("n1", 1, ONE))
     assert chosen == []
     accept(ballots, "b", block("n1", 1, ONE))
@@ -39,13 +38,13 @@ def test_a_value_is_chosen_by_a_majority_under_one_ballot(ballots: Ballots,
     assert ballots.latest is ONE
 
 
-def test_holders_of_two_ballots_do_not_add_up(ballots: Ballots, chosen: List[Tuple[Ledger, Ledger]]) -> None:
+def test_holders_of_two_ballots_do_not_add_up(ballots: Ballots, chosen: list[tuple[Ledger, Ledger]]) -> None:
     accept(ballots, "a", block("n1", 1, ONE))
     accept(ballots, "b", block("n2", 2, OTHER))
     assert chosen == []
 
 
-def test_a_write_below_a_begun_ballot_is_not_accepted(ballots: Ballots, chosen: List[Tuple[Ledger, Ledger]]) -> None:
+def test_a_write_below_a_begun_ballot_is_not_accepted(ballots: Ballots, chosen: list[tuple[Ledger, Ledger]]) -> None:
     accept(ballots, "a", block("n1", 1, ONE))
     accept(ballots, "b", block("n1", 1, ONE), begun=(2, "n2"))
     assert chosen == []
@@ -87,7 +86,7 @@ def test_what_one_holder_has_accepted_may_yet_be_chosen_until_something_newer_is
 
 
 def test_a_ballot_binds_when_the_first_other_holder_accepts_it() -> None:
-    bound: List[str] = []
+    bound: list[str] = []
     ballots = Ballots(("a", "b", "c"), lambda before, after: None, binds=bound.append)
     ballots.accept("a", "a.1", Block("x", (2, "x"), (1, "x"), ONE, 1), (2, "x"))
     accept(ballots, "x", block("x", 2, ONE))

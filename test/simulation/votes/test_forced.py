@@ -1,6 +1,6 @@
 """Forced quorum: the survivors go on alone, and whatever returns from before joins them and disturbs nobody."""
 from dataclasses import replace
-from typing import Callable, Dict, Tuple
+from typing import Callable
 
 import pytest
 
@@ -14,7 +14,7 @@ from sundog.core.ledger.upkeep import Upkeep
 
 L = 2.0
 #: How a cluster is made, and which nodes survive the loss of all other votes.
-SITES: Dict[str, Tuple[Callable[[World], World], Tuple[str, ...]]] = {
+SITES: dict[str, tuple[Callable[[World], World], tuple[str, ...]]] = {
     "two nodes": (lambda world: world.nodes("n1", "n2"), ("n2",)),
     "vote disk": (lambda world: world.nodes("n1", "n2").disk(), ("n2",)),
     "witness": (lambda world: world.nodes("n1", "n2").witness(), ("n2",)),

@@ -1,5 +1,4 @@
 """A link that is silent while another works is told, on both sides and of any pair; nothing else is."""
-from typing import List
 
 from simulation.world import World
 
@@ -8,7 +7,7 @@ def three() -> World:
     return World(seed=3).nodes("n1", "n2", "n3").group("web", on="n1")
 
 
-def states(world: World, node: str, peer: str) -> List[str]:
+def states(world: World, node: str, peer: str) -> list[str]:
     machine = world.machines[node]
     assert machine.node is not None
     return sorted(machine.node.link_states(machine.clock.read(), peer).values())

@@ -1,6 +1,5 @@
 """Nodes are added to the cluster, and taken out of it, while groups run: nobody's group stops for that."""
 from dataclasses import replace
-from typing import Tuple
 
 import pytest
 
@@ -24,7 +23,7 @@ def without_node(cluster: Cluster, name: str) -> Cluster:
     return replace(cluster, nodes={node: spec for node, spec in cluster.nodes.items() if node != name})
 
 
-def applied(world: World, cluster: Cluster, at: str = "n1") -> Tuple[bool, str]:
+def applied(world: World, cluster: Cluster, at: str = "n1") -> tuple[bool, str]:
     """And in force there, as who applies it waits for."""
     told = world.answered(world.apply(cluster, at))
     world.run(1)

@@ -1,5 +1,4 @@
 """A witness beside two nodes, and an ensemble that votes alone."""
-from typing import Dict
 
 import pytest
 
@@ -39,7 +38,7 @@ def test_without_the_ensemble_nothing_runs_on() -> None:
 
 def test_nodes_that_neither_lead_nor_stand_leave_an_ensemble_alone() -> None:
     world = World(seed=7).nodes("n1", "n2", "n3", "n4").ensemble().group("web", on="n1").settle().run(10)
-    asked: Dict[str, int] = {}
+    asked: dict[str, int] = {}
     partition = world.partitions["zookeeper"]
     exchange = partition.exchange
 

@@ -2,7 +2,7 @@
 import asyncio
 from dataclasses import replace
 from types import SimpleNamespace
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any, Optional
 
 from simulation.world import World
 from sundog.daemon.answers.links import matrix
@@ -15,8 +15,8 @@ class Watched:
 
     def __init__(self, world: World) -> None:
         self.world = world
-        self.told: List[Tuple[str, str, str]] = []      # code, who tells, of whom
-        self._pulses: Dict[str, Pulses] = {}
+        self.told: list[tuple[str, str, str]] = []      # code, who tells, of whom
+        self._pulses: dict[str, Pulses] = {}
 
     def run(self, for_s: float) -> "Watched":
         for _ in range(int(for_s * 10)):
@@ -40,14 +40,14 @@ class Watched:
         assert machine.node is not None
         return machine.node.link_states(machine.clock.read(), peer).get(link, "")
 
-    def silent(self, node: str) -> Dict[str, float]:
+    def silent(self, node: str) -> dict[str, float]:
         """What its heartbeats say of the disk."""
         machine = self.world.machines[node]
         assert machine.node is not None
         said = machine.node.links.silent(machine.clock.read())
         return {way: for_s for way, for_s in said.items() if "disk:" in way}
 
-    def rows(self, node: str, link: str = "disk:disk1") -> Dict[str, Tuple[str, Optional[int]]]:
+    def rows(self, node: str, link: str = "disk:disk1") -> dict[str, tuple[str, Optional[int]]]:
         """What `sundog link list` is told there: "TO FROM" -> state, and whole seconds of silence."""
         machine = self.world.machines[node]
         known = machine.node

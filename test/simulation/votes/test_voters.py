@@ -1,6 +1,5 @@
 """Who votes, changed while groups run; and holders that have lost what they kept: no vote until they are taken in."""
 from dataclasses import replace
-from typing import Tuple
 
 import pytest
 
@@ -20,12 +19,12 @@ def pair(seed: int = 1) -> World:
     return World(seed).nodes("n1", "n2").group("web", on="n1").settle().run(5)
 
 
-def with_voters(cluster: Cluster, nodes: Tuple[str, ...], disks: Tuple[str, ...] = ()) -> Cluster:
+def with_voters(cluster: Cluster, nodes: tuple[str, ...], disks: tuple[str, ...] = ()) -> Cluster:
     specs = {name: replace(spec, votes=int(name in nodes)) for name, spec in cluster.nodes.items()}
     return replace(cluster, nodes=specs, holders={name: DiskHolder(name, f"/dev/rdsk/{name}") for name in disks})
 
 
-def change(world: World, nodes: Tuple[str, ...], disks: Tuple[str, ...] = (), at: str = "n1") -> None:
+def change(world: World, nodes: tuple[str, ...], disks: tuple[str, ...] = (), at: str = "n1") -> None:
     """Apply it, and wait until the ledger names these holders alone."""
     told = world.answered(world.apply(with_voters(world.cluster, nodes, disks), at))
     assert told.ok, told.text

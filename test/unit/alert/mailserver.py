@@ -4,13 +4,13 @@ import socket
 import threading
 from email import message_from_bytes, policy
 from email.message import EmailMessage
-from typing import Any, List, Tuple
+from typing import Any
 
 
 class MailServer:
     """`login`: user and password that it wants; `context`: of TLS; `refuses`: recipients that it does not know."""
 
-    def __init__(self, login: str = "", context: Any = None, refuses: Tuple[str, ...] = (),
+    def __init__(self, login: str = "", context: Any = None, refuses: tuple[str, ...] = (),
                  taken: str = "250 taken", bye: str = "221 bye", no: str = "550 nobody of that name") -> None:
         self.login = login
         self.context = context
@@ -18,10 +18,10 @@ class MailServer:
         self.taken = taken
         self.bye = bye
         self.no = no
-        self.mails: List[EmailMessage] = []
-        self.to: List[List[str]] = []
-        self.greetings: List[str] = []
-        self.raw: List[bytes] = []
+        self.mails: list[EmailMessage] = []
+        self.to: list[list[str]] = []
+        self.greetings: list[str] = []
+        self.raw: list[bytes] = []
         self.came = threading.Condition()
 
     def __call__(self, line: socket.socket) -> None:
@@ -70,7 +70,7 @@ class MailServer:
     def before_confirmation(self) -> None:
         """A slow server takes its time here."""
 
-    def _keep(self, text: bytes, to: List[str]) -> None:
+    def _keep(self, text: bytes, to: list[str]) -> None:
         with self.came:
             self.mails.append(message_from_bytes(text, policy=policy.default))      # type: ignore[arg-type]
             self.to.append(to)

@@ -1,7 +1,7 @@
 """Incidents of recorded chronicles, and of what has no recording: one story each, with its cause and its times."""
 import json
 from pathlib import Path
-from typing import Any, Dict, List, Tuple
+from typing import Any
 
 import pytest
 
@@ -19,22 +19,22 @@ DATA = Path(__file__).parents[2] / "data/chronicles"
 BEGAN = seconds("2026-12-21T12:00:00.000Z")
 
 
-def recorded(name: str) -> List[Incident]:
+def recorded(name: str) -> list[Incident]:
     """As three coordinators have written it."""
     lines = [json.loads(line) for line in (DATA / f"{name}.jsonl").read_text().splitlines()]
     return incidents(lines, seconds(lines[-1]["time"]) + 60)
 
 
-def entry(after_s: float, code: str, node: str, text: str, **more: Any) -> Dict[str, Any]:
+def entry(after_s: float, code: str, node: str, text: str, **more: Any) -> dict[str, Any]:
     return {"time": instant(BEGAN + after_s), "code": code, "severity": "notice", "group": "", "node": node,
             "text": text, "ledger": int(after_s) + 100, **more}
 
 
-def lost(after_s: float, node: str = "n1") -> Dict[str, Any]:
+def lost(after_s: float, node: str = "n1") -> dict[str, Any]:
     return entry(after_s, "NODE-DOWN", node, f"{node} is down, or cut off from the others", silent_s=2.0)
 
 
-def db(after_s: float, code: str, node: str, why: str, was: str = "") -> Dict[str, Any]:
+def db(after_s: float, code: str, node: str, why: str, was: str = "") -> dict[str, Any]:
     return entry(after_s, code, node, f"group db does something: {why}", group="db", **({"was": was} if was else {}))
 
 
@@ -86,7 +86,7 @@ def test_a_group_that_waits_for_a_fence_device_says_what_an_operator_has_to_do()
 @pytest.mark.parametrize("last, headline", [
     (("GROUP-ONLINE", "n1", "an operator asked for it"), "db serves again on n1"),
     (("OFFLINE", "n1", "it is not in the configuration"), "db is off, as was asked")])
-def test_a_restart_lasts_until_the_group_is_back_or_removed(last: Tuple[str, str, str], headline: str) -> None:
+def test_a_restart_lasts_until_the_group_is_back_or_removed(last: tuple[str, str, str], headline: str) -> None:
     why = "an operator restarts it"
     story = [db(0, "STOPPING", "n1", why, "n1"), db(1, "OFFLINE", "n1", why), db(9, *last)]
     one, = incidents(story, BEGAN + 60)
@@ -101,7 +101,7 @@ def test_a_host_that_ends_in_an_orderly_way_is_no_trouble() -> None:
 
 
 def test_trouble_soon_after_trouble_belongs_to_it_and_later_trouble_does_not() -> None:
-    def falls(at: float) -> List[Dict[str, Any]]:
+    def falls(at: float) -> list[dict[str, Any]]:
         return [db(at, "STOPPING", "n1", "ill on n1: db: it hangs", "n1"), db(at + 5, "GROUP-ONLINE", "n1", "")]
     soon, later = incidents([*falls(0), *falls(30), *falls(200)], BEGAN + 300)
     assert (soon.groups[0].away_s, later.groups[0].away_s, soon.id, later.id) == (10, 5, "100", "300")
@@ -195,7 +195,7 @@ def test_what_only_the_owner_knows_is_copied_from_its_journal(tmp_path: Path) ->
 
 
 def test_a_host_that_hears_no_leader_says_so_after_a_while_and_once(tmp_path: Path) -> None:
-    said: List[Tuple[str, ...]] = []
+    said: list[tuple[str, ...]] = []
     told = Chronicle("n2", str(tmp_path), print, lambda *line: said.append(line))
     for at, leader in ((0, ""), (29, ""), (31, ""), (99, ""), (100, "n1"), (125, ""), (129, ""), (130, "n1")):
         told.look(at, leader, 7, lambda: "2 of 3 votes must agree")

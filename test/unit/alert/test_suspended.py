@@ -2,7 +2,6 @@
 import time
 from dataclasses import replace
 from pathlib import Path
-from typing import List
 
 import pytest
 
@@ -36,7 +35,7 @@ class Owner:
                               upkeep={name: one for name, one in before.upkeep.items() if name not in resumed})
         self.chronicle.follow(before, self.ledger, True, {}, lambda node: 0.0)
 
-    def ill(self) -> List[str]:
+    def ill(self) -> list[str]:
         return [words.headline(one) for one in incidents(entries(self.folder), time.time(), warnings=True)
                 if one.finding or any(line["code"] == "RESOURCE-ILL" for line in one.entries)]
 

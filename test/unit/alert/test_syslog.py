@@ -7,7 +7,7 @@ import syslog
 import threading
 import time
 from pathlib import Path
-from typing import Any, Dict, Iterator, List, Tuple
+from typing import Any, Iterator
 
 import pytest
 
@@ -19,7 +19,7 @@ class Syslogd:
     """Takes lines, unless it hangs."""
 
     def __init__(self) -> None:
-        self.lines: "queue.Queue[Tuple[int, str]]" = queue.Queue()
+        self.lines: "queue.Queue[tuple[int, str]]" = queue.Queue()
         self.asked = threading.Event()
         self.works = threading.Event()
         self.works.set()
@@ -29,7 +29,7 @@ class Syslogd:
         self.works.wait()
         self.lines.put((priority, text))
 
-    def next(self) -> Tuple[int, str]:
+    def next(self) -> tuple[int, str]:
         return self.lines.get(timeout=5)
 
 
@@ -52,7 +52,7 @@ def syslogd() -> Iterator[Syslogd]:
     made.works.set()
 
 
-def entry(text: str, severity: str = "notice") -> Dict[str, Any]:
+def entry(text: str, severity: str = "notice") -> dict[str, Any]:
     return {"code": "MOVE", "severity": severity, "text": text}
 
 
@@ -92,7 +92,7 @@ def test_a_program_ends_though_syslog_hangs() -> None:
 
 def test_what_happens_while_there_is_no_thread_is_sent_when_there_is_one(syslogd: Syslogd,
                                                                         monkeypatch: pytest.MonkeyPatch) -> None:
-    refusals: List[str] = []
+    refusals: list[str] = []
 
     def refuse(thread: threading.Thread) -> None:
         refusals.append(thread.name)

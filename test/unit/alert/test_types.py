@@ -5,7 +5,7 @@ import ssl
 import subprocess
 import syslog
 from pathlib import Path
-from typing import Any, Dict, List
+from typing import Any
 
 import pytest
 
@@ -99,7 +99,7 @@ class Hook:
 
     def __call__(self, line: socket.socket) -> None:
         with line.makefile("rb") as heard:
-            head: List[str] = []
+            head: list[str] = []
             while not head or head[-1]:
                 head.append(heard.readline().decode().strip())
             length = next(int(one.split()[1]) for one in head if one.startswith("Content-Length"))
@@ -157,14 +157,14 @@ def test_a_command_is_told_by_its_environment_and_its_input(tmp_path: Path) -> N
     tell("command", run=f'/bin/echo "$SUNDOG_INCIDENT $SUNDOG_KINDS $SUNDOG_HEADLINE" > {tmp_path}/a; '
                         f"cat > {tmp_path}/b")
     assert (tmp_path / "a").read_text() == "417 down no-host db is down: no host can run it\n"
-    told: Dict[str, Any] = json.loads((tmp_path / "b").read_text())
+    told: dict[str, Any] = json.loads((tmp_path / "b").read_text())
     assert told["incident"]["groups"] == [{"group": "db"}]
     with pytest.raises(SundogError, match=r"the command '/bin/sh …' ended with status 3; no modem"):
         tell("command", run="/bin/sh -c 'echo no modem; exit 3' s3cret")
 
 
 def test_syslog_gets_a_line_for_the_facility(monkeypatch: pytest.MonkeyPatch) -> None:
-    lines: List[Any] = []
+    lines: list[Any] = []
     monkeypatch.setattr(syslog, "syslog", lambda *line: lines.append(line))
     tell("syslog", facility="local3")
     assert lines == [(syslog.LOG_ERR | syslog.LOG_LOCAL3, "INCIDENT 417 db is down: no host can run it")]

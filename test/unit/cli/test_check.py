@@ -4,7 +4,7 @@ import os
 import threading
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Iterator, List, Mapping, NamedTuple, Optional, Tuple
+from typing import Iterator, Mapping, NamedTuple, Optional
 
 import pytest
 
@@ -79,7 +79,7 @@ def sundog(file: Path, *args: str) -> int:
     return run(["--control", str(file.parent / "control"), *args])
 
 
-def said(capsys: pytest.CaptureFixture[str]) -> Tuple[str, str]:
+def said(capsys: pytest.CaptureFixture[str]) -> tuple[str, str]:
     out, err = capsys.readouterr()
     return out, err
 
@@ -195,7 +195,7 @@ def test_check_here_names_the_links_that_this_host_cannot_use(
 def test_check_here_without_a_configuration_looks_at_the_host_alone(
         file: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setattr(check, "IN_FORCE", str(file.parent / "none.yaml"))
-    looked: List[object] = []
+    looked: list[object] = []
     row = table.SYSTEM._replace(name="clock", made_for="a good one", remedy="mend it")
     slow = table.Found(row, table.DIFFERS, "it is slow")
     monkeypatch.setattr(table, "looked_at", lambda host, types: looked.append(types) or [
@@ -225,7 +225,7 @@ def test_an_old_copy_throws_no_host_out_before_it_is_said_that_this_is_meant(
         file: Path, coordinator: Coordinator, capsys: pytest.CaptureFixture[str],
         monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("sys.stdin.isatty", lambda: True, raising=False)
-    asked: List[str] = []
+    asked: list[str] = []
     monkeypatch.setattr(apply.click, "confirm", lambda question, err: asked.append(question))
     assert sundog(file, "apply", str(file)) == 0 and not asked
     coordinator.status["nodes"]["n4"] = coordinator.status["nodes"]["n3"]
@@ -241,7 +241,7 @@ def test_an_old_copy_throws_no_host_out_before_it_is_said_that_this_is_meant(
     (["n4"], True, False), (["n4"], True, True), (["n4"], False, False), ([], True, False)])
 def test_a_script_takes_no_host_out_and_moves_no_group_without_yes(
         file: Path, coordinator: Coordinator, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch,
-        command: str, gone: List[str], interrupts: bool, terminal: bool) -> None:
+        command: str, gone: list[str], interrupts: bool, terminal: bool) -> None:
     groups = [{"group": "web", "action": "move"}] * interrupts + [{"group": "db", "action": "keep"}]
     coordinator.answers = {
         "diff": {"diff": {"version": 3, "refusal": None, "hosts": {}, "nodes_removed": gone, "interrupts": interrupts,

@@ -1,6 +1,6 @@
 """`sundog cluster stop` and `start` against a coordinator that listens on a real socket."""
 import json
-from typing import Any, Dict
+from typing import Any
 
 import pytest
 
@@ -10,9 +10,9 @@ from unit.coordinator import GIVEN_UP, Coordinator, group, status
 TWO = {"web": group(), "db": group(owner="n2"), "old": group(state="offline", wanted="offline")}
 
 
-def becomes(coordinator: Coordinator, **groups: Dict[str, Any]) -> None:                    # noqa: F811
+def becomes(coordinator: Coordinator, **groups: dict[str, Any]) -> None:                    # noqa: F811
     """Each group changes by itself."""
-    def follow(request: Dict[str, Any]) -> None:
+    def follow(request: dict[str, Any]) -> None:
         with coordinator.changed:
             for name, changes in groups.items():
                 now = coordinator.status["groups"]

@@ -6,7 +6,7 @@ import sys
 import threading
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Callable, Dict, Iterator, Tuple
+from typing import Any, Callable, Iterator
 
 import pytest
 
@@ -14,7 +14,7 @@ from sundog.cli.main import SUBCOMMANDS, run
 from sundog.control import client
 from unit.coordinator import GIVEN_UP, Coordinator, group, status
 
-Sundog = Callable[..., Tuple[int, str, str]]
+Sundog = Callable[..., tuple[int, str, str]]
 
 
 @pytest.fixture
@@ -30,7 +30,7 @@ def coordinator(tmp_path: Path) -> Iterator[Coordinator]:
 @pytest.fixture
 def sundog(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Sundog:
     """Run the command: (exit status, standard output, standard error)."""
-    def call(*args: str) -> Tuple[int, str, str]:
+    def call(*args: str) -> tuple[int, str, str]:
         code = run(["--control", str(tmp_path / "control"), *args])
         said = capsys.readouterr()
         return code, said.out, said.err
@@ -145,9 +145,9 @@ def test_log_shows_the_last_entries(coordinator: Coordinator, sundog: Sundog) ->
     assert [json.loads(line)["text"] for line in sundog("log", "-n", "1", "--json")[1].splitlines()] == ["entry 4"]
 
 
-def leads_to(coordinator: Coordinator, *changes: Dict[str, Any]) -> None:
+def leads_to(coordinator: Coordinator, *changes: dict[str, Any]) -> None:
     """A request is accepted, and these changes follow."""
-    def follow(request: Dict[str, Any]) -> None:
+    def follow(request: dict[str, Any]) -> None:
         for change in changes:
             coordinator.becomes(**change)
     coordinator.on_request = follow
@@ -267,7 +267,7 @@ def test_an_unknown_group_is_refused_before_anything_is_asked(coordinator: Coord
 
 @pytest.mark.parametrize("args", [("status",), ("status", "--watch"), ("node", "list"), ("explain", "web"), ("log",),
                                   ("group", "online", "web"), ("group", "clear", "web")], ids=" ".join)
-def test_without_a_coordinator_every_question_ends_with_3(sundog: Sundog, args: Tuple[str, ...]) -> None:
+def test_without_a_coordinator_every_question_ends_with_3(sundog: Sundog, args: tuple[str, ...]) -> None:
     code, out, err = sundog(*args)
     assert (code, out) == (3, "")
     assert "no coordinator runs on this host" in err
@@ -286,7 +286,7 @@ def test_a_host_in_no_cluster_is_told_how_to_get_into_one(
 
 
 def test_a_coordinator_that_goes_away_during_a_wait_is_3(coordinator: Coordinator, sundog: Sundog) -> None:
-    def dies(request: Dict[str, Any]) -> None:
+    def dies(request: dict[str, Any]) -> None:
         with coordinator.changed:
             coordinator.gone = True
             coordinator.changed.notify_all()
@@ -296,7 +296,7 @@ def test_a_coordinator_that_goes_away_during_a_wait_is_3(coordinator: Coordinato
 
 @pytest.mark.parametrize("args", [("stat",), ("group", "move"), ("log", "-n", "x"), ("status", "--bad"),
                                   ("group", "move", "web", "--timeout", "5")], ids=" ".join)
-def test_wrong_usage_ends_with_2(sundog: Sundog, args: Tuple[str, ...]) -> None:
+def test_wrong_usage_ends_with_2(sundog: Sundog, args: tuple[str, ...]) -> None:
     assert sundog(*args)[0] == 2
 
 
@@ -307,7 +307,7 @@ def test_wrong_usage_ends_with_2(sundog: Sundog, args: Tuple[str, ...]) -> None:
     (("status", "--bad"), "No such option", "sundog status --help"),
     (("stat",), "No such command 'stat'", "sundog --help")])
 def test_wrong_usage_is_said_as_json_where_that_is_asked_for(
-        sundog: Sundog, args: Tuple[str, ...], error: str, remedy: str) -> None:
+        sundog: Sundog, args: tuple[str, ...], error: str, remedy: str) -> None:
     code, out, err = sundog(*args, "--json")
     assert (code, err) == (2, "")
     answer = json.loads(out)
@@ -324,7 +324,7 @@ def test_wrong_usage_is_said_as_json_where_that_is_asked_for(
     ("cluster", "stop"), ("cluster", "start"),
     *(("quorum", name) for name in ("status", "add", "remove", "init-disk")),
     *(("key", name) for name in ("change", "witness"))], ids=" ".join)
-def test_every_command_has_help_with_an_example_and_exit_statuses(sundog: Sundog, words: Tuple[str, ...]) -> None:
+def test_every_command_has_help_with_an_example_and_exit_statuses(sundog: Sundog, words: tuple[str, ...]) -> None:
     code, out, _ = sundog(*words, "--help")
     assert code == 0
     assert "sundog " + " ".join(words) in out.split("Example", 1)[1]

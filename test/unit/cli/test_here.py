@@ -1,7 +1,7 @@
 """What Sundog assumes of a host: each row finds the host that is another one, and says what to do."""
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any, Dict
+from typing import Any
 
 import pytest
 
@@ -67,7 +67,7 @@ def no_votes_yet(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def look(name: str, answer: str = "", text: str = "") -> table.Found:
     """One row, on a host that is as assumed but for one answer."""
-    answers: Dict[str, Any] = {key: (0, said, "") for key, said in SOLARIS.items()}
+    answers: dict[str, Any] = {key: (0, said, "") for key, said in SOLARIS.items()}
     answers.update({key: (1, "", said) for key, said in ERRORS.items()})
     if answer:
         answers = {key: said for key, said in answers.items() if not key.startswith(answer)}

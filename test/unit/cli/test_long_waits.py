@@ -1,5 +1,4 @@
 """A --timeout that is left out grows by the timeouts of the resources; one that is given does not."""
-from typing import List
 
 import click
 import pytest
@@ -9,7 +8,7 @@ from sundog.cli.parts.durations import extension_s
 
 
 @pytest.mark.parametrize(("arguments", "printed"), [([], "7200.0"), (["--timeout", "5m"], "0.0")])
-def test_only_the_default_grows(arguments: List[str], printed: str) -> None:
+def test_only_the_default_grows(arguments: list[str], printed: str) -> None:
     @click.command()
     @click.option("--timeout", default="5m")
     def command(timeout: str) -> None:

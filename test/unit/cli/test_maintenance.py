@@ -4,7 +4,7 @@ import json
 import threading
 import time
 from types import SimpleNamespace
-from typing import Any, List
+from typing import Any
 
 import pytest
 
@@ -36,7 +36,7 @@ def test_a_suspension_has_an_end_a_reason_and_an_author(
     (("group", "suspend", "web", "--for", "500d", "--reason", "x"), "from one second to a year"),
     (("node", "drain", "n1", "--reason", " "), "say why")])
 def test_what_is_missing_is_named(
-        coordinator: Coordinator, sundog: Sundog, words: List[str], said: str) -> None:  # noqa: F811
+        coordinator: Coordinator, sundog: Sundog, words: list[str], said: str) -> None:  # noqa: F811
     code, _, err = sundog(*words)
     assert code == 2 and said in err and not coordinator.asked
 
@@ -83,7 +83,7 @@ def test_every_status_tells_of_it(coordinator: Coordinator, sundog: Sundog) -> N
 
 
 def test_the_leader_ends_what_is_over_by_its_clock_and_nothing_else() -> None:
-    asked: List[Any] = []
+    asked: list[Any] = []
 
     async def request(*what: Any) -> None:
         asked.append(what)

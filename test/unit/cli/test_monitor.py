@@ -1,7 +1,6 @@
 """`sundog monitor`: what is asked of the groups, and one question asked now."""
 import json
 from pathlib import Path
-from typing import Tuple
 from unittest.mock import Mock
 
 import pytest
@@ -22,7 +21,7 @@ TEXT = TWO + """groups:
 """
 
 
-def sundog(capsys: pytest.CaptureFixture[str], *args: str) -> Tuple[int, str, str]:
+def sundog(capsys: pytest.CaptureFixture[str], *args: str) -> tuple[int, str, str]:
     code = run([*args])
     said = capsys.readouterr()
     return code, said.out, said.err

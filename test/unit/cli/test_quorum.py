@@ -2,7 +2,7 @@
 import base64
 import threading
 from pathlib import Path
-from typing import Iterator, List
+from typing import Iterator
 
 import pytest
 
@@ -44,7 +44,7 @@ def add(coordinator: Coordinator, device: Path) -> int:
     return run(["--control", coordinator.path, "quorum", "add", "disk1", "--disk", str(device)])
 
 
-def applied(coordinator: Coordinator) -> List[str]:
+def applied(coordinator: Coordinator) -> list[str]:
     return [asked["source"] for asked in coordinator.asked if asked["op"] == "apply"]
 
 

@@ -10,7 +10,7 @@ import re
 from contextlib import redirect_stderr, redirect_stdout
 from importlib import import_module
 from pathlib import Path
-from typing import Any, Callable, Dict, Iterator, Set, Tuple
+from typing import Any, Callable, Iterator
 from unittest.mock import patch
 
 NET = 156
@@ -64,7 +64,7 @@ MAINTENANCE = (
     ("suspend --reason test --for 1h", "resume"),
 )
 
-Lists = Dict[str, Set[str]]
+Lists = dict[str, set[str]]
 
 
 def collect(tree: Path, folder: Path, is_complete: Callable[[Lists], bool]) -> Lists:
@@ -145,7 +145,7 @@ class Client:
 
         await self.cluster.until(has_arrived)
 
-    def _run(self, line: str) -> Tuple[int, str]:
+    def _run(self, line: str) -> tuple[int, str]:
         from sundog.cli.main import run
 
         words = [word.format(**self.files) for word in line.split()]

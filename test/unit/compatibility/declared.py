@@ -7,13 +7,13 @@ import ast
 import re
 from importlib import import_module
 from pathlib import Path
-from typing import Any, Dict, Iterator, Set
+from typing import Any, Iterator
 from xml.etree import ElementTree
 
 import click
 
 
-def collect(tree: Path) -> Dict[str, Set[str]]:
+def collect(tree: Path) -> dict[str, set[str]]:
     """Return the lines of each list. `tree` is the source tree whose lib/ is being imported."""
     from sundog.cli.main import sundog
     from sundog.config import schema

@@ -10,14 +10,13 @@ import sys
 import tempfile
 from importlib import import_module
 from pathlib import Path
-from typing import Dict, Set
 
 TOP = Path(__file__).resolve().parents[3]
 #: A field that only some runs show depends on timing, and is not recorded.
 RUNS = 5
 
 
-def collect(tree: Path) -> Dict[str, Set[str]]:
+def collect(tree: Path) -> dict[str, set[str]]:
     """Import Sundog and its test harness from `tree`, and the two collectors from the folder of this script."""
     sys.path[:0] = [str(tree / "lib"), str(tree / "test")]
     imported = Path(str(import_module("sundog").__file__))

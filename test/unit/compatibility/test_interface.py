@@ -21,7 +21,7 @@ Not covered:
 * The options of `sunlab`, and Python modules, functions and classes.
 """
 from pathlib import Path
-from typing import Dict, Iterable, List, Set
+from typing import Iterable
 
 import pytest
 
@@ -39,7 +39,7 @@ INTERNAL_REQUESTS = {f"request request = {value}" for value in ("apply", "leave"
 FAILBACK_VALUES = {f"groups.*.failback = {value}" for value in ("manual", "automatic")}
 
 
-def recorded_files(names: Iterable[str]) -> List[Path]:
+def recorded_files(names: Iterable[str]) -> list[Path]:
     return sorted(path for name in names for path in RELEASES.glob(f"*/{name}.txt"))
 
 
@@ -47,7 +47,7 @@ def label(path: Path) -> str:
     return f"{path.parent.name}-{path.stem}"
 
 
-def missing(recorded: Iterable[str], today: Set[str]) -> List[str]:
+def missing(recorded: Iterable[str], today: set[str]) -> list[str]:
     """Return the recorded lines that are gone.
 
     A line may gain a remark in parentheses: a required key may become optional, and a null field may get a type.
@@ -56,7 +56,7 @@ def missing(recorded: Iterable[str], today: Set[str]) -> List[str]:
     return sorted(set(recorded) - offered)
 
 
-def lost(path: Path, today: Dict[str, Set[str]]) -> List[str]:
+def lost(path: Path, today: dict[str, set[str]]) -> list[str]:
     return missing(set(path.read_text().splitlines()) - INTERNAL_REQUESTS - FAILBACK_VALUES, today[path.stem])
 
 

@@ -1,5 +1,4 @@
 """Configurations of many full groups: pool, zone with its file, address, application and monitors."""
-from typing import Dict, Tuple
 
 HEAD = """cluster: shop
 nodes:
@@ -61,7 +60,7 @@ end
 """
 
 
-def full_groups(count: int) -> Tuple[str, Dict[str, str]]:
+def full_groups(count: int) -> tuple[str, dict[str, str]]:
     """cluster.yaml and the files that it names."""
     groups = [{"number": number, "name": f"customer-{number:04}",
                "address": f"10.0.{1 + number // 250}.{1 + number % 250}"} for number in range(count)]

@@ -1,5 +1,5 @@
 """Fence agents in the configuration: whose "off" proves something, their time, their secrets."""
-from typing import List, Optional
+from typing import Optional
 
 import pytest
 
@@ -21,7 +21,7 @@ def read(keys: str, in_force: bool = False) -> Reading:
     return examine(TEXT % keys, name="f", types={}, fetch=lambda name: "", in_force=in_force)
 
 
-def said(keys: str, severity: str, in_force: bool = False) -> List[str]:
+def said(keys: str, severity: str, in_force: bool = False) -> list[str]:
     return [f"{p.text}; {p.remedy}" for p in read(keys, in_force).problems
             if p.severity == severity and "fence" in p.text]
 

@@ -1,5 +1,4 @@
 """What `sundog check` says of zones and commands that do not need what they lie on, and of a zone's address."""
-from typing import List
 
 import pytest
 
@@ -21,7 +20,7 @@ def read(file: str, *groups: str, in_force: bool = False) -> Reading:
     return examine(text, name="c.yaml", types=parameters(), fetch=lambda name: f"create -b\n{file}", in_force=in_force)
 
 
-def warnings(file: str, *groups: str, in_force: bool = False) -> List[str]:
+def warnings(file: str, *groups: str, in_force: bool = False) -> list[str]:
     found = read(file, *groups, in_force=in_force)
     said = [one for one in found.problems if one.severity != RISK and " g" in str(one)]
     assert found.cluster is not None and all(one.severity == WARNING for one in said), found.problems

@@ -1,7 +1,6 @@
 """What the pages show as a configuration is one."""
 import re
 from pathlib import Path
-from typing import List
 
 import pytest
 
@@ -11,7 +10,7 @@ from sundog.config.survival import survival
 TOP = Path(__file__).parents[3]
 
 
-def examples(page: str) -> List[str]:
+def examples(page: str) -> list[str]:
     """The page's configurations: its YAML blocks that begin with a cluster."""
     blocks = re.findall(r"^```yaml\n(.*?)^```", (TOP / page).read_text(encoding="utf-8"), re.MULTILINE | re.DOTALL)
     return [block for block in blocks if block.startswith("cluster:")]

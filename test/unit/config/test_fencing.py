@@ -1,5 +1,4 @@
 """The section `fence`: what it reads as, what is wrong with it and where, what it protects from."""
-from typing import List
 
 import pytest
 
@@ -36,7 +35,7 @@ def read(text: str) -> Reading:
     return examine(text, name="f", types=parameters(), fetch=lambda name: "")
 
 
-def errors(text: str) -> List[str]:
+def errors(text: str) -> list[str]:
     return [f"{p.mark.line}:{p.mark.column}: {p.text}; {p.remedy}" for p in read(text).problems
             if p.severity == "error"]
 
@@ -172,7 +171,7 @@ def test_a_disk_that_votes_or_beats_must_be_writable_without_a_key(section: str,
     assert [line for line in errors(text) if f"/dev/rdsk/c0t3d0s2 is on the disk of {name}" in line], errors(text)
 
 
-def risks(text: str) -> List[str]:
+def risks(text: str) -> list[str]:
     return [p.text for p in read(text).problems if p.severity == "risk" and "pool" in p.text]
 
 

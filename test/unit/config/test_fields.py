@@ -2,7 +2,6 @@
 import subprocess
 import sys
 from pathlib import Path
-from typing import Type
 
 import pytest
 from hypothesis import example, given
@@ -33,7 +32,7 @@ KINDS = [kind for kind in vars(fields).values()
      ["2", "s", "2 s", "-1s", "0s", "1.s", "1y", "1e9s", "9" * 20 + "s"]),
     (fields.Size, ["64G", "1.5T", "512M"], ["64", "64GB", "G", "64g"]),
 ])
-def test_a_kind_takes_what_is_right_and_refuses_what_is_wrong(kind: Type[Field], right: list, wrong: list) -> None:
+def test_a_kind_takes_what_is_right_and_refuses_what_is_wrong(kind: type[Field], right: list, wrong: list) -> None:
     for text in right:
         assert kind.parse(text) == text
         assert type(kind.parse(text)) is kind
@@ -54,7 +53,7 @@ def test_values_know_their_measure() -> None:
 @given(st.sampled_from(KINDS), st.text(max_size=80))
 @example(fields.Boolean, "FALSE")
 @example(fields.Boolean, "Yes")
-def test_no_text_makes_a_kind_raise_anything_but_bad_value(kind: Type[Field], text: str) -> None:
+def test_no_text_makes_a_kind_raise_anything_but_bad_value(kind: type[Field], text: str) -> None:
     try:
         value = kind.parse(text)
     except BadValue as error:

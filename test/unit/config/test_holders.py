@@ -8,7 +8,7 @@ import subprocess
 import sys
 from contextlib import redirect_stdout
 from pathlib import Path
-from typing import Any, Dict, List, Tuple
+from typing import Any
 
 import pytest
 
@@ -174,7 +174,7 @@ def sundogd(*arguments: str) -> "subprocess.CompletedProcess[str]":
                           env={"PYTHONPATH": lib}, timeout=60, check=False)
 
 
-def check(file: Path, *more: str) -> Tuple[int, str]:
+def check(file: Path, *more: str) -> tuple[int, str]:
     """Exit status and output of `sundogd --witness --check`, within this process."""
     with redirect_stdout(io.StringIO()) as said:
         status = start.main(["--witness", "--config", str(file), "--check", *more])
@@ -197,7 +197,7 @@ def test_what_is_wrong_with_the_file_of_a_witness_is_data_with_places(tmp_path: 
     file = tmp_path / "witness.yaml"
     key = tmp_path / "shop.key"
 
-    def problems(text: str) -> List[Dict[str, Any]]:
+    def problems(text: str) -> list[dict[str, Any]]:
         file.write_text(text)
         status, said = check(file, "--json")
         answer = json.loads(said)

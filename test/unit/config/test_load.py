@@ -1,7 +1,7 @@
 """A cluster.yaml becomes a Cluster, or every mistake in it is said with its place."""
 import copy
 from pathlib import Path
-from typing import Dict, List, Mapping, NamedTuple, Optional, Tuple
+from typing import Mapping, NamedTuple, Optional
 
 import pytest
 import yaml
@@ -17,7 +17,7 @@ from sundog.resource.floating_ip import InZone
 
 class Pool(NamedTuple):
     pool: PoolName
-    mounts: Tuple[AbsPath, ...] = ()
+    mounts: tuple[AbsPath, ...] = ()
 
 
 class Ip(NamedTuple):
@@ -64,7 +64,7 @@ groups:
 GROUPS = GOOD[GOOD.index("groups:"):]
 
 
-def said(text: str, files: Optional[Dict[str, str]] = None) -> List[str]:
+def said(text: str, files: Optional[dict[str, str]] = None) -> list[str]:
     """What is said of `text`, each with its line and column."""
     def fetch(name: str) -> str:
         if name in (FILES if files is None else files):
@@ -76,7 +76,7 @@ def said(text: str, files: Optional[Dict[str, str]] = None) -> List[str]:
     return [str(problem)[len("c.yaml:"):] for problem in reading.problems]
 
 
-def errors(text: str) -> List[str]:
+def errors(text: str) -> list[str]:
     return [line for line in said(text) if " error: " in line]
 
 
@@ -114,7 +114,7 @@ def test_a_frozen_dataclass_serves_as_a_parameters_class_as_well() -> None:
     @dataclass(frozen=True)
     class Mount:
         at: AbsPath
-        options: Tuple[str, ...] = ()
+        options: tuple[str, ...] = ()
 
     text = GOOD.replace(GROUPS, "groups: {g: {nodes: [n1], resources: {m: {type: mount, at: /x}}}}")
     cluster = parse(text, name="c.yaml", types={"mount": Mount}, files={})

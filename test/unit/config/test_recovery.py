@@ -1,5 +1,4 @@
 """How resources are watched, and what is done about one that is ill, as cluster.yaml says it."""
-from typing import List
 
 import pytest
 
@@ -26,7 +25,7 @@ def read(cluster: str = "", group: str = "", resource: str = "") -> Reading:
                    fetch=lambda name: "")
 
 
-def said(reading: Reading) -> List[str]:
+def said(reading: Reading) -> list[str]:
     return [str(problem) for problem in reading.problems]
 
 

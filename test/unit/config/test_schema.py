@@ -4,7 +4,7 @@ import json
 import re
 from contextlib import redirect_stdout, suppress
 from pathlib import Path
-from typing import Any, List
+from typing import Any
 
 import pytest
 import yaml
@@ -28,7 +28,7 @@ def resource_schema(schema: Any) -> Any:
     return schema["properties"]["groups"]["additionalProperties"]["properties"]["resources"]["additionalProperties"]
 
 
-def errors(schema: Any, text: str) -> List[str]:
+def errors(schema: Any, text: str) -> list[str]:
     jsonschema = pytest.importorskip("jsonschema")
     return [error.message for error in jsonschema.Draft7Validator(schema).iter_errors(yaml.safe_load(text))]
 
@@ -85,7 +85,7 @@ groups: {{web: {{nodes: [n1], resources: {{data: {{type: zpool, pool: tank}}}}, 
 
 def test_every_kind_of_value_takes_in_an_editor_what_it_takes_in_a_check(schema: Any) -> None:
     """An editor reads YAML 1.2: digits are a number, `true` is a boolean and `yes` is a text."""
-    def kinds(base: Any) -> List[Any]:
+    def kinds(base: Any) -> list[Any]:
         return [base, *(one for subclass in base.__subclasses__() for one in kinds(subclass))]
 
     samples = {**{str(number): number for number in (*range(1000), 1024, 5432, 65535, 10 ** 6)},

@@ -1,5 +1,5 @@
 """What `sundog check` says that a set-up of votes survives, and what it does not."""
-from typing import Any, List
+from typing import Any
 
 import pytest
 
@@ -54,7 +54,7 @@ STOPS = "every group stops"
             f"have two owners; the loss of a node while the other does not reach the targets: {STOPS}; the loss of "
             "what one node has decided alone, when it dies before the other has heard of it"]),
 ])
-def test_each_set_up_has_its_own_sentences(text: str, lines: List[str]) -> None:
+def test_each_set_up_has_its_own_sentences(text: str, lines: list[str]) -> None:
     assert list(survival(cluster(text)).lines())[:3] == lines
 
 

@@ -5,7 +5,7 @@ import socket
 import stat
 from contextlib import suppress
 from types import SimpleNamespace
-from typing import Any, Callable, Dict, List
+from typing import Any, Callable
 
 from sundog.daemon.backlog import MOST_WAITING, Backlog
 from sundog.daemon.control import Control, Desk
@@ -19,9 +19,9 @@ class Counter(Desk):
     """A desk that says what it was asked."""
 
     def __init__(self) -> None:
-        self.outcomes: List[Any] = []
-        self.known: List[Any] = []
-        self.said: List[Any] = []
+        self.outcomes: list[Any] = []
+        self.known: list[Any] = []
+        self.said: list[Any] = []
         self.again = True
         self.state = "offline"
         self.looks = 0                  # at the status; every age in it grows by a second with each
@@ -29,17 +29,17 @@ class Counter(Desk):
     def tell(self, *what: Any) -> None:
         self.said.append(what)
 
-    async def permit(self, group: str, resource: str) -> Dict[str, Any]:
+    async def permit(self, group: str, resource: str) -> dict[str, Any]:
         raise NotPermitted(f"group {group} belongs to n2", "sundog explain web")
 
     def outcome(self, *what: Any) -> bool:
         self.outcomes.append(what)
         return self.again
 
-    def identified(self, group: str, known: Dict[str, str]) -> None:
+    def identified(self, group: str, known: dict[str, str]) -> None:
         self.known.append((group, known))
 
-    def status(self) -> Dict[str, Any]:
+    def status(self) -> dict[str, Any]:
         self.looks += 1
         age_s = float(self.looks)
         web = {"state": self.state, "since_s": age_s, "watch": {"db": {"for_s": age_s}}}
@@ -47,10 +47,10 @@ class Counter(Desk):
                 "arbiter": {"reached": True, "targets": {"10.0.0.1": {"answers": True, "answered_s": age_s}}},
                 "lease_s": age_s}
 
-    async def explain(self, group: str) -> Dict[str, Any]:
+    async def explain(self, group: str) -> dict[str, Any]:
         return {"group": group, "length": int(group)}
 
-    async def request(self, op: str, group: str, node: str = "", digest: str = "", voters: Any = ()) -> Dict[str, Any]:
+    async def request(self, op: str, group: str, node: str = "", digest: str = "", voters: Any = ()) -> dict[str, Any]:
         return {"ok": True, "text": f"{op} {group} {node}"}
 
 
@@ -75,9 +75,9 @@ class Call:
         return await self.line()
 
 
-def serve(tmp_path, scene: Callable[[Call, Counter, Control, Journal], Any]) -> List[Any]:
+def serve(tmp_path, scene: Callable[[Call, Counter, Control, Journal], Any]) -> list[Any]:
     """What reached the loop's exception handler, which ends the daemon."""
-    defects: List[Any] = []
+    defects: list[Any] = []
 
     async def run() -> None:
         asyncio.get_running_loop().set_exception_handler(lambda loop, context: defects.append(context["exception"]))
@@ -242,9 +242,9 @@ class Failfast:
         self.sock.sendto(self.deadline.answer(datagram), sender)
 
 
-def keep(tmp_path, scene: Callable[[DeadlineKeeper, Failfast, List[str]], Any]) -> None:
+def keep(tmp_path, scene: Callable[[DeadlineKeeper, Failfast, list[str]], Any]) -> None:
     async def run() -> None:
-        told: List[str] = []
+        told: list[str] = []
         failfast = Failfast(tmp_path)
         keeper = DeadlineKeeper(asyncio.get_running_loop(), str(tmp_path / "own"), str(tmp_path / "failfast"), 100,
                                 lambda code, severity, text: told.append(code), lambda: told.append("RESET"))
@@ -257,7 +257,7 @@ def keep(tmp_path, scene: Callable[[DeadlineKeeper, Failfast, List[str]], Any]) 
 
 
 def test_only_the_acknowledgement_of_the_current_deadline_counts(tmp_path):
-    async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: List[str]) -> None:
+    async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: list[str]) -> None:
         keeper.set(10.0)
         keeper.set(20.0)
         await failfast.reply()
@@ -269,7 +269,7 @@ def test_only_the_acknowledgement_of_the_current_deadline_counts(tmp_path):
 
 
 def test_a_silent_failfast_is_told_once_and_asked_again(tmp_path):
-    async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: List[str]) -> None:
+    async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: list[str]) -> None:
         keeper.set(10.0)
         assert (await failfast.next())[0] == b"arm 101 10.000000"
         assert (await failfast.next())[0] == b"arm 101 10.000000"
@@ -282,7 +282,7 @@ def test_a_silent_failfast_is_told_once_and_asked_again(tmp_path):
 
 
 def test_an_answer_that_nobody_waits_for_is_found_with_the_next_deadline(tmp_path):
-    async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: List[str]) -> None:
+    async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: list[str]) -> None:
         for beat in range(8):
             keeper.set(10.0 + beat)
             assert not keeper.loop.remove_reader(keeper._sock.fileno()), "the answer would wake the daemon"
@@ -295,7 +295,7 @@ def test_an_answer_that_nobody_waits_for_is_found_with_the_next_deadline(tmp_pat
 
 
 def test_the_daemon_itself_resets_a_host_whose_deadline_has_passed(tmp_path):
-    async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: List[str]) -> None:
+    async def scene(keeper: DeadlineKeeper, failfast: Failfast, told: list[str]) -> None:
         keeper.set(10.0)
         assert not keeper.passed(9.9)
         assert told == []

@@ -1,5 +1,5 @@
 """Three nodes whose frames arrive at once: what tests of the core's machine begin with."""
-from typing import Dict, List, Type, TypeVar
+from typing import TypeVar
 
 from sundog.config.model import Cluster, Group, NodeSpec, Resource, Timing
 from sundog.core.ledger import effects, events
@@ -13,7 +13,7 @@ CLUSTER = Cluster("shop", "key", {name: NodeSpec(name, ()) for name in NODES}, {
 Kind = TypeVar("Kind", bound=Effect)
 
 
-def of(kind: Type[Kind], done: List[Effect]) -> List[Kind]:
+def of(kind: type[Kind], done: list[Effect]) -> list[Kind]:
     return [one for one in done if isinstance(one, kind)]
 
 
@@ -24,9 +24,9 @@ class Cell:
 
     def __init__(self) -> None:
         self.now = 0.0
-        self.nodes: Dict[str, Node] = {}
+        self.nodes: dict[str, Node] = {}
         self.runs = dict.fromkeys(NODES, 0)             # of each node's daemon
-        self.done: Dict[str, List[Effect]] = {name: [] for name in NODES}
+        self.done: dict[str, list[Effect]] = {name: [] for name in NODES}
         for name in NODES:
             self.boot(name)
 
@@ -36,14 +36,14 @@ class Cell:
         self.nodes[name] = Node(self.cluster, name, boot, Stored(life=f"{name}.1"))
         self.happen(name, events.Adopted({}))
 
-    def restart_daemon(self, name: str, found: Dict[str, str]) -> None:
+    def restart_daemon(self, name: str, found: dict[str, str]) -> None:
         """The daemon alone: what it stored and what runs are there still."""
         stored = of(effects.Store, self.done[name])[-1].stored
         self.runs[name] += 1
         self.nodes[name] = Node(self.cluster, name, Boot(f"boot-{name}", self.runs[name], f"host-{name}"), stored)
         self.happen(name, events.Adopted(found))
 
-    def happen(self, name: str, event: events.Event) -> List[Effect]:
+    def happen(self, name: str, event: events.Event) -> list[Effect]:
         if name not in self.nodes:
             return []
         wanted = self.nodes[name].step(self.now, event)

@@ -1,6 +1,5 @@
 """The small decisions of the core: where a group goes, what holds it back, who gets a lease, a permit, a place."""
 from dataclasses import replace
-from typing import List, Tuple
 
 import pytest
 from hypothesis import given
@@ -50,7 +49,7 @@ def ledger(entry: GroupEntry) -> Ledger:
 
 
 @st.composite
-def situations(draw: st.DrawFn) -> Tuple[placement.Nodes, GroupEntry]:
+def situations(draw: st.DrawFn) -> tuple[placement.Nodes, GroupEntry]:
     down = dict.fromkeys(draw(st.sets(names)), "down")
     unfit = {node: {"web": "no pool"} for node in draw(st.sets(names))}
     failures = tuple(Failure(node, 1, "died") for node in draw(st.sets(names)))
@@ -60,7 +59,7 @@ def situations(draw: st.DrawFn) -> Tuple[placement.Nodes, GroupEntry]:
 
 
 @given(situations())
-def test_a_group_goes_only_where_nothing_speaks_against_it(situation: Tuple[placement.Nodes, GroupEntry]) -> None:
+def test_a_group_goes_only_where_nothing_speaks_against_it(situation: tuple[placement.Nodes, GroupEntry]) -> None:
     nodes, entry = situation
     found = placement.place(WEB, nodes, ledger(entry))
     if found.node is not None:
@@ -77,7 +76,7 @@ def test_a_group_without_a_fit_standby_is_told_with_the_reason_of_each_other_nod
 
 
 @given(situations())
-def test_every_candidate_has_a_verdict_and_at_most_one_is_chosen(situation: Tuple[placement.Nodes, GroupEntry]) -> None:
+def test_every_candidate_has_a_verdict_and_at_most_one_is_chosen(situation: tuple[placement.Nodes, GroupEntry]) -> None:
     nodes, entry = situation
     found = placement.place(WEB, nodes, ledger(entry))
     assert tuple(one.node for one in found.candidates) == NODES and all(one.verdict for one in found.candidates)
@@ -89,13 +88,13 @@ def test_every_candidate_has_a_verdict_and_at_most_one_is_chosen(situation: Tupl
     (GroupEntry(ONLINE, "n3", 1, "b1"), ["fits", "fits", "down"]),
     (GroupEntry(OFFLINE, "n2", 1, wanted=OFFLINE), ["fits", "fits", "down"]),
     (GroupEntry(OFFLINE, "n2", 1), ["chosen", "fits", "down"])])
-def test_beside_a_group_that_runs_no_other_node_is_called_chosen(entry: GroupEntry, verdicts: List[str]) -> None:
+def test_beside_a_group_that_runs_no_other_node_is_called_chosen(entry: GroupEntry, verdicts: list[str]) -> None:
     found = placement.place(WEB, placement.Nodes({"n3": "down"}), ledger(entry))
     assert [one.verdict for one in placement.as_it_is(found.candidates, entry)] == verdicts
 
 
 @given(situations())
-def test_a_group_that_has_run_before_waits_for_nobody(situation: Tuple[placement.Nodes, GroupEntry]) -> None:
+def test_a_group_that_has_run_before_waits_for_nobody(situation: tuple[placement.Nodes, GroupEntry]) -> None:
     nodes, entry = situation
     found = placement.place(WEB, nodes, ledger(replace(entry, epoch=1)))
     fits = [node for node in NODES if placement.objection(WEB, node, nodes, ledger(entry)) is None]
@@ -109,7 +108,7 @@ def test_a_new_cluster_waits_for_the_preferred_node_and_no_longer_than_it_must()
 
 
 @given(st.lists(names, max_size=8))
-def test_a_failure_speaks_against_its_node_until_it_is_cleared(failed: List[str]) -> None:
+def test_a_failure_speaks_against_its_node_until_it_is_cleared(failed: list[str]) -> None:
     entry = GroupEntry()
     for node in failed:
         entry = recovery.failed(entry, node, DIED)
@@ -333,7 +332,7 @@ def test_two_hosts_of_one_hostid_are_never_both_members() -> None:
 @pytest.mark.parametrize(("me", "elected_at", "said"), [
     ("n1", 10.0, [Journal, Leave]), ("n1", 19.9, []), ("n3", 10.0, [Send]), ("n3", 19.9, [])])
 def test_who_is_refused_for_good_is_told_when_those_who_vote_are_in_and_a_leader_leaves(
-        me: str, elected_at: float, said: List[type]) -> None:
+        me: str, elected_at: float, said: list[type]) -> None:
     peers = heard(20.0, "b2", hostid="hn2")
     peers.heard(20.0, "lan", "n2", "b1")
     cluster = Cluster("shop", "key", {node: NodeSpec(node, ()) for node in NODES}, {}, {}, TIMING)

@@ -1,6 +1,6 @@
 """A cluster whose hosts run two versions: each reads what the other writes, and nobody says too much too early."""
 from dataclasses import fields, is_dataclass, replace
-from typing import Any, List, Mapping
+from typing import Any, Mapping
 
 import pytest
 
@@ -84,7 +84,7 @@ class Upgrade(Cell):
         self.old = set(old)
         super().__init__()
 
-    def happen(self, name: str, event: events.Event) -> List[Effect]:
+    def happen(self, name: str, event: events.Event) -> list[Effect]:
         if isinstance(event, events.Heard) and isinstance(event.body, Heartbeat) and event.sender in self.old:
             event = event._replace(body=replace(event.body, unfit={}))
         return super().happen(name, event)

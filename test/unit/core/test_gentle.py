@@ -1,6 +1,5 @@
 """Stops that are not worth any price: the group goes on where it is when somebody uses it."""
 from dataclasses import replace
-from typing import List
 
 import pytest
 
@@ -31,7 +30,7 @@ class Site(Cell):
     def web(self) -> GroupEntry:
         return self.nodes["n3"].ledger.groups["web"]
 
-    def stops(self, name: str = "n1") -> List[bool]:
+    def stops(self, name: str = "n1") -> list[bool]:
         """Whether they are gentle."""
         return [one.gentle for one in of(Deactivate, self.done[name])]
 

@@ -1,6 +1,5 @@
 """Nodes that come and go: who is out, or was never in, begins no second cluster and keeps nothing that others take."""
 from dataclasses import replace
-from typing import Tuple
 
 import pytest
 
@@ -18,7 +17,7 @@ LIVES = {"n1": "a", "n2": "a"}
 ALL = (*NODES, "n4")
 
 
-def told(ask: Ask, nodes: Tuple[str, ...] = NODES, now: float = 20.0, away: str = "", newest: int = formats.SECOND,
+def told(ask: Ask, nodes: tuple[str, ...] = NODES, now: float = 20.0, away: str = "", newest: int = formats.SECOND,
          state: str = "stopped") -> Told:
     """What the leader n1 answers. n1 and n2 vote; n3 says that web is in this `state` there, or is `away`."""
     ledger = Ledger(1, 1, CLUSTER.digest, {node: Member("b1", 4096, f"h{node}", node != away) for node in NODES},
@@ -34,7 +33,7 @@ def told(ask: Ask, nodes: Tuple[str, ...] = NODES, now: float = 20.0, away: str 
     return plan.make(view, ledger, {ask.ask: ("n1", ask)}, {}, Present(answering=LIVES)).answers[0][1]
 
 
-def asks(*nodes: str, names: Tuple[str, ...] = ("n1", "n2")) -> Ask:
+def asks(*nodes: str, names: tuple[str, ...] = ("n1", "n2")) -> Ask:
     """`nodes`: those of the new configuration, where they are others than before."""
     return Ask("n1:1", requests.MEMBERS if nodes else requests.APPLY, "", ",".join(nodes), "new", names, CLUSTER.digest)
 
@@ -42,7 +41,7 @@ def asks(*nodes: str, names: Tuple[str, ...] = ("n1", "n2")) -> Ask:
 @pytest.mark.parametrize("nodes, names, ok", [
     (ALL, ("disk1",), False), (ALL, ("disk1", "n1"), True), (ALL, (), True), (NODES, ("disk1",), True)])
 def test_not_all_who_vote_are_replaced_while_a_node_has_yet_to_start_for_the_first_time(
-        nodes: Tuple[str, ...], names: Tuple[str, ...], ok: bool) -> None:
+        nodes: tuple[str, ...], names: tuple[str, ...], ok: bool) -> None:
     """It would find none that knows of a ledger, and begin a cluster with them."""
     answer = told(asks(names=names), nodes)
     assert (answer.ok, "second cluster" in answer.text) == (ok, not ok)

@@ -1,6 +1,5 @@
 """One node's machine, step by step: what it asks for, in which order, and that nothing a peer says upsets it."""
 from dataclasses import replace
-from typing import Dict, List, Set, Tuple
 
 import pytest
 from hypothesis import given, settings
@@ -144,7 +143,7 @@ bodies = st.one_of(
 
 @settings(max_examples=80)
 @given(st.lists(st.tuples(names, texts, bodies), max_size=25))
-def test_nothing_that_a_peer_says_makes_the_machine_raise(said: List[Tuple[str, str, frames.Body]]) -> None:
+def test_nothing_that_a_peer_says_makes_the_machine_raise(said: list[tuple[str, str, frames.Body]]) -> None:
     cell = Cell().run(1.5)
     for sender, boot_id, body in said:
         for name, node in cell.nodes.items():
@@ -183,11 +182,11 @@ def test_the_copy_of_a_frame_does_not_hold_up_what_is_due() -> None:
     (1, 4, {"d1": DiskHolder("d1", "x"), "d2": DiskHolder("d2", "y")}, {"n1", "n2", "n3"}),
     (7, 9, {}, {f"n{number}" for number in range(1, 8)})])
 def test_without_a_leader_a_node_beats_to_those_who_may_lead_three_at_a_time(
-        voting: int, count: int, holders: Dict[str, DiskHolder], told: Set[str]) -> None:
+        voting: int, count: int, holders: dict[str, DiskHolder], told: set[str]) -> None:
     nodes = {f"n{number}": NodeSpec(f"n{number}", (), int(number <= voting)) for number in range(1, count + 1)}
     node = Node(replace(CLUSTER, nodes=nodes, holders=holders), f"n{count}", Boot("boot", 1, "host"), Stored())
     node.step(0.0, events.Tick())                       # the first has two: what it reports is news
-    turns: List[List[str]] = []
+    turns: list[list[str]] = []
     now = node.wake_at(0.0)
     while len(turns) < 3:
         beats = [one.to for one in of(effects.Send, node.step(now, events.Tick())) if isinstance(one.body, Heartbeat)]

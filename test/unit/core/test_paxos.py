@@ -1,7 +1,7 @@
 """Agreement: whatever is lost, delayed, reordered or doubled, no version of the ledger is chosen with two values."""
 from dataclasses import replace
 from random import Random
-from typing import Dict, List, Optional, Tuple
+from typing import Optional
 
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -27,14 +27,14 @@ class Voters:
         self.cluster = Cluster("shop", "key", {name: NodeSpec(name, ()) for name in names}, {}, {}, TIMING,
                                {f"disk{n}": DiskHolder(f"disk{n}", "/dev/rdsk/x") for n in range(disks)})
         self.now = 0.0
-        self.out: Dict[str, List[Effect]] = {name: [] for name in names}
+        self.out: dict[str, list[Effect]] = {name: [] for name in names}
         self.stored = {name: Stored(life=f"{name}.1") for name in names}
         self.lives = {name: f"{name}.1" for name in (*names, *self.cluster.holders)}
         self.voting = {name: self.started(name, 1) for name in names}
-        self.slots: Dict[str, Dict[str, Block]] = {name: {} for name in self.cluster.holders}
-        self.under_way: List[Tuple[str, Effect]] = []
-        self.chosen: Dict[int, Ledger] = {0: Ledger()}
-        self.proposed: List[Ledger] = []
+        self.slots: dict[str, dict[str, Block]] = {name: {} for name in self.cluster.holders}
+        self.under_way: list[tuple[str, Effect]] = []
+        self.chosen: dict[int, Ledger] = {0: Ledger()}
+        self.proposed: list[Ledger] = []
         self.forgotten = 1
         self.chance: Optional[Random] = None            # where voters change: what decides how
         self.proposals = 0

@@ -1,6 +1,5 @@
 """What is done about resources that are ill: restarts that age, one move, and no last working copy given up."""
 from dataclasses import replace
-from typing import Dict, List, Set, Tuple
 
 import pytest
 
@@ -173,16 +172,16 @@ def test_when_a_fault_outside_is_over_the_health_check_gets_time_and_then_all_re
 class Site(Cell):
     """Starts, stops and restarts succeed at once, but for starts on hosts in `bad`; what is ill stays so."""
 
-    def __init__(self, *resources: Resource, nodes: Tuple[str, ...] = NODES, on_stop_failed: str = "fence",
+    def __init__(self, *resources: Resource, nodes: tuple[str, ...] = NODES, on_stop_failed: str = "fence",
                  window_s: float = 3600.0) -> None:
-        self.bad: Set[str] = set()
+        self.bad: set[str] = set()
         groups = {"web": Group("web", nodes, resources or WEB.resources), "mail": Group("mail", ("n1", "n3"), ())}
         self.cluster = replace(CLUSTER, groups=groups, recovery=Recovery(window_s, on_stop_failed))
-        self.sick: Dict[str, str] = {}                  # resource -> cure
+        self.sick: dict[str, str] = {}                  # resource -> cure
         super().__init__()
         self.run(3.0)
 
-    def happen(self, name: str, event: events.Event) -> List[Effect]:
+    def happen(self, name: str, event: events.Event) -> list[Effect]:
         wanted = super().happen(name, event)
         for one in wanted:
             if isinstance(one, Activate):
@@ -215,7 +214,7 @@ class Site(Cell):
     def web(self) -> GroupEntry:
         return max((node.ledger for node in self.nodes.values()), key=lambda one: one.version).groups["web"]
 
-    def made(self, kind: type, group: str = "web") -> List[str]:
+    def made(self, kind: type, group: str = "web") -> list[str]:
         """On which nodes, in order."""
         return [name for name in NODES for one in self.done[name]
                 if isinstance(one, kind) and getattr(one, "group", "") == group]

@@ -1,6 +1,5 @@
 """Maintenance: a drained host is emptied and stays empty; what is suspended runs on, and nothing is done about it."""
 from dataclasses import replace
-from typing import List, Tuple
 
 from sundog.config.model import Group, Resource
 from sundog.core.cause import codes
@@ -25,10 +24,10 @@ class Site(Cell):
 
     def __init__(self) -> None:
         self.count = 0
-        self.stopped: List[str] = []
+        self.stopped: list[str] = []
         super().__init__()
 
-    def happen(self, name: str, event: events.Event) -> List[Effect]:
+    def happen(self, name: str, event: events.Event) -> list[Effect]:
         wanted = super().happen(name, event)
         for start in of(effects.Activate, wanted):
             self.happen(name, events.Activated(start.group, start.permit.epoch, True))
@@ -38,7 +37,7 @@ class Site(Cell):
         return wanted
 
     def ask(self, op: str, group: str = "", node: str = "", entry: Upkeep = PATCHING,
-            digest: str = "") -> Tuple[bool, str]:
+            digest: str = "") -> tuple[bool, str]:
         self.count += 1
         ask = f"n2:{self.count}"
         words = upkeep.words(entry) if op == upkeep.SUSPEND else ()
@@ -51,7 +50,7 @@ class Site(Cell):
         return self.nodes["n2"].ledger.groups[group]
 
     @property
-    def owners(self) -> List[str]:
+    def owners(self) -> list[str]:
         return [f"{name} {entry.state} {entry.owner}" for name, entry in sorted(self.nodes["n2"].ledger.groups.items())]
 
     def dies(self, name: str) -> "Site":
@@ -59,7 +58,7 @@ class Site(Cell):
         self.run(6.0)
         return self
 
-    def codes(self) -> List[str]:
+    def codes(self) -> list[str]:
         return [one.code for name in NODES for one in of(effects.Journal, self.done[name])]
 
 

@@ -1,6 +1,5 @@
 """Who votes: what counts as a majority of which sets, and by which steps the leader changes them."""
 from dataclasses import replace
-from typing import Dict, List, Set, Tuple
 
 from hypothesis import given
 from hypothesis import strategies as st
@@ -17,7 +16,7 @@ ABC = {"a": "1", "b": "1", "c": "1"}
 LEDGER = Ledger(4, 1, "d", voters=ABC)
 
 
-def step(ledger: Ledger, wanted: Tuple[str, ...], **present: object) -> electorate.Step:
+def step(ledger: Ledger, wanted: tuple[str, ...], **present: object) -> electorate.Step:
     return electorate.step(ledger, wanted, Present(**present))  # type: ignore[arg-type]
 
 
@@ -51,7 +50,7 @@ def test_a_candidate_needs_the_sets_of_the_newest_ledger_that_it_has_found() -> 
 @given(st.dictionaries(st.sampled_from("abcdefg"), st.integers(0, 9)),
        st.lists(st.sets(st.sampled_from("abcdefg"), min_size=1), min_size=1, max_size=2))
 def test_what_is_reached_is_the_highest_that_a_majority_of_each_set_has(
-        values: Dict[str, int], sets: List[Set[str]]) -> None:
+        values: dict[str, int], sets: list[set[str]]) -> None:
     answers = {name: ("1", value) for name, value in values.items()}
     found = voters.reached([dict.fromkeys(one, "1") for one in sets], answers)
     least = [value for value in range(10) if all(

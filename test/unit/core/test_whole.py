@@ -1,6 +1,5 @@
 """A cluster that is stopped: all groups together, and none before it is started."""
 from dataclasses import replace
-from typing import List
 
 from sundog.config.model import Group, Resource
 from sundog.core.lead import whole
@@ -18,7 +17,7 @@ def entry(cell: Cell, name: str = "n1", group: str = "web") -> GroupEntry:
     return cell.nodes[name].ledger.groups[group]
 
 
-def orders(cell: Cell, kind: type) -> List[object]:
+def orders(cell: Cell, kind: type) -> list[object]:
     return [one for name in NODES for one in of(kind, cell.done[name])]                     # type: ignore[type-var]
 
 

@@ -1,5 +1,4 @@
 """The reason that the ledger gives is the one of the present state, never one of an earlier."""
-from typing import Tuple
 
 import pytest
 
@@ -43,7 +42,7 @@ class Site(Cell):
     (("move n2",), "online", "an operator moved it from n1"),
     (("leave",), "online", "the coordinator of n1 ends"),
     (("leave-gently",), "online", "the coordinator of n1 ends")])
-def test_every_state_has_its_own_reason(ops: Tuple[str, ...], state: str, why: str) -> None:
+def test_every_state_has_its_own_reason(ops: tuple[str, ...], state: str, why: str) -> None:
     site = Site().settled()
     site.asks(*ops)
     assert (site.web.state, site.web.why) == (state, why)

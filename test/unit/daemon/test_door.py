@@ -5,7 +5,7 @@ import resource
 import socket
 import subprocess
 import sys
-from typing import Any, Dict, List
+from typing import Any
 
 import pytest
 
@@ -59,7 +59,7 @@ def test_one_address_cannot_keep_all_others_out() -> None:
 
 
 def test_what_the_event_loop_tells_of_an_accept_without_descriptors_is_known_by_its_look() -> None:
-    told: List[Dict[str, Any]] = []
+    told: list[dict[str, Any]] = []
 
     async def scene() -> None:
         loop = asyncio.get_running_loop()
@@ -93,5 +93,5 @@ def test_what_the_event_loop_tells_of_an_accept_without_descriptors_is_known_by_
     {"message": "socket.accept() out of system resource", "exception": ValueError("a defect"), "socket": None},
     {"message": "a task of the daemon", "exception": OSError(24, "Too many open files"), "socket": None},
     {"message": "no exception at all"}])
-def test_everything_else_is_a_defect(context: Dict[str, Any]) -> None:
+def test_everything_else_is_a_defect(context: dict[str, Any]) -> None:
     assert not could_not_accept(context)

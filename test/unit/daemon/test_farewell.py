@@ -1,5 +1,4 @@
 """Who may end when all are shut down, or one alone is."""
-from typing import Dict
 
 from sundog.daemon.leaving.farewell import Around, is_needed, turn
 
@@ -8,7 +7,7 @@ DISK = {"n1": "a", "n2": "b", "disk1": "d"}
 FIVE = {f"n{number}": "x" for number in range(1, 6)}
 
 
-def seen(name: str, votes: Dict[str, str], silent: str = "", owner: str = "n1") -> Around:
+def seen(name: str, votes: dict[str, str], silent: str = "", owner: str = "n1") -> Around:
     return Around(name, set(FIVE), [votes], set(silent.split()), {owner})
 
 

@@ -3,7 +3,7 @@ import asyncio
 import os
 import time
 from types import SimpleNamespace
-from typing import Any, List, Optional, Tuple
+from typing import Any, Optional
 
 import pytest
 
@@ -25,11 +25,11 @@ class Parts:
     """What the daemon stops and disarms, in place of the execution, failfast's deadline and its orders."""
 
     def __init__(self) -> None:
-        self.leases: List[Optional[float]] = []
-        self.stops: List[Optional[float]] = []
+        self.leases: list[Optional[float]] = []
+        self.stops: list[Optional[float]] = []
         self.set, self.stop_by = self.leases.append, self.stops.append
 
-    def active(self) -> Tuple[str, ...]:
+    def active(self) -> tuple[str, ...]:
         return ()
 
     async def stop_all(self) -> None:
@@ -204,7 +204,7 @@ def test_who_has_nothing_left_votes_on_until_the_last_has_stopped_its_groups(tmp
             time.sleep(slow)
             stop(fmris, lasting)
         one.smf.disable = disable                                                   # type: ignore[method-assign]
-        resets: List[str] = []
+        resets: list[str] = []
         for machine in cluster.machines:
             machine.run.daemon.deadline.expire = lambda name=machine.name: resets.append(name)
             machine.smf.disabled = [True]
@@ -229,7 +229,7 @@ def test_the_last_host_serves_on_when_the_others_are_disabled_one_after_the_othe
         tmp_path: Any) -> None:
     async def scene(cluster: Three) -> None:
         one = await settled(cluster, "n1")
-        resets: List[str] = []
+        resets: list[str] = []
         for machine in cluster.machines:
             machine.run.daemon.deadline.expire = lambda name=machine.name: resets.append(name)
         for name in ("n2", "n3"):

@@ -1,7 +1,7 @@
 """What the daemon itself looks at once more before it acts on what the core wanted some time ago."""
 import asyncio
 from types import SimpleNamespace
-from typing import Any, List
+from typing import Any
 
 import pytest
 
@@ -24,7 +24,7 @@ def test_a_fence_that_was_held_up_until_the_node_leads_no_longer_is_not_begun(le
 
 
 def test_a_permit_is_asked_for_again_when_the_host_was_paused_while_failfast_answered() -> None:
-    answers: List[Permit] = [Permit("web", "n1", epoch, False, "x") for epoch in (3, 4)]
+    answers: list[Permit] = [Permit("web", "n1", epoch, False, "x") for epoch in (3, 4)]
 
     async def ready(group: str) -> bool:
         return False

@@ -2,7 +2,7 @@
 import asyncio
 import contextlib
 import os
-from typing import Any, List
+from typing import Any
 
 import pytest
 
@@ -17,9 +17,9 @@ GROUP = "  {name}:\n    nodes: [{nodes}]\n    resources:\n      app: {{type: tas
 
 
 @pytest.fixture
-def away(monkeypatch: pytest.MonkeyPatch) -> List[str]:
+def away(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """Nodes whose failfast takes requests and does not answer them."""
-    found: List[str] = []
+    found: list[str] = []
     answer = test_daemon_three.Machine._answer
 
     def quietly(machine: Any) -> None:
@@ -32,7 +32,7 @@ def away(monkeypatch: pytest.MonkeyPatch) -> List[str]:
     return found
 
 
-def test_a_group_that_starts_while_failfast_is_restarted_comes_online(tmp_path: Any, away: List[str]) -> None:
+def test_a_group_that_starts_while_failfast_is_restarted_comes_online(tmp_path: Any, away: list[str]) -> None:
     async def scene(cluster: Three) -> None:
         one = cluster["n1"]
         await cluster.until(lambda: cluster.owner() == "n1" and cluster.entry("n2").state == "online")
@@ -55,7 +55,7 @@ def test_a_group_that_starts_while_failfast_is_restarted_comes_online(tmp_path: 
 
 
 def test_a_group_whose_instances_cannot_be_made_goes_elsewhere(
-        tmp_path: Any, away: List[str], monkeypatch: pytest.MonkeyPatch) -> None:
+        tmp_path: Any, away: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
     """The coordinator was restarted in the middle of an apply, while another group runs, and svccfg goes on failing."""
     monkeypatch.setattr(settle, "_HELD_FOR_S", 1.0)
 

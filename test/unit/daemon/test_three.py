@@ -10,7 +10,7 @@ import socket
 import threading
 import time
 from contextlib import asynccontextmanager, suppress
-from typing import Any, AsyncIterator, Callable, Dict, List, Mapping, NamedTuple, Optional, Tuple, Union
+from typing import Any, AsyncIterator, Callable, Mapping, NamedTuple, Optional, Union
 
 import pytest
 
@@ -55,21 +55,21 @@ class Obedient(Surroundings):
     def __init__(self, control: str, hostid: str) -> None:
         self.control = control
         self._hostid = hostid
-        self.now: Dict[str, Seen] = {}
-        self.problems: Dict[str, str] = {}
-        self.network: Dict[str, str] = {}
-        self.disabled: "List[Union[bool, SundogError]]" = [False]     # what SMF says when it is asked; the last stays
+        self.now: dict[str, Seen] = {}
+        self.problems: dict[str, str] = {}
+        self.network: dict[str, str] = {}
+        self.disabled: "list[Union[bool, SundogError]]" = [False]     # what SMF says when it is asked; the last stays
         self.pools_answer = threading.Event()
         self.pools_answer.set()
 
     def hostid(self) -> str:
         return self._hostid
 
-    def unfit(self, cluster: Cluster, node: str, active: Tuple[str, ...], known: Any = None) -> Dict[str, str]:
+    def unfit(self, cluster: Cluster, node: str, active: tuple[str, ...], known: Any = None) -> dict[str, str]:
         self.pools_answer.wait(30)
         return self.problems
 
-    def cut_off(self, cluster: Cluster, node: str, active: Tuple[str, ...]) -> Dict[str, str]:
+    def cut_off(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
         return self.network
 
     def look_no_more(self) -> None:
@@ -83,14 +83,14 @@ class Obedient(Surroundings):
             for fmri in (*(one.instance(group.name) for one in group.resources), group.instance):
                 self.now.setdefault(fmri, Seen("disabled", False))
 
-    def enable(self, fmris: Tuple[str, ...]) -> None:
+    def enable(self, fmris: tuple[str, ...]) -> None:
         for fmri in fmris:
             group = fmri.rpartition(":")[2].partition(",")[0]
             permit = self._ask({"op": "permit", "fmri": fmri, "group": group, "resource": "app"})
             self.now[fmri] = Seen("online" if permit["ok"] else "maintenance", False)
             self._ask({"op": "outcome", "fmri": fmri, "group": group, "resource": "", "method": "start", **permit})
 
-    def disable(self, fmris: Tuple[str, ...], lasting: bool) -> None:
+    def disable(self, fmris: tuple[str, ...], lasting: bool) -> None:
         for fmri in (one for one in reversed(fmris) if self.now[one].state != "disabled"):
             group = fmri.rpartition(":")[2].partition(",")[0]
             self._ask({"op": "outcome", "fmri": fmri, "group": group, "resource": "", "method": "stop", "ok": True})
@@ -102,7 +102,7 @@ class Obedient(Surroundings):
             raise said
         return said
 
-    def _ask(self, request: Dict[str, Any]) -> Any:
+    def _ask(self, request: dict[str, Any]) -> Any:
         """As a method asks: a daemon that dies meanwhile answers nothing, which is no failure of svcadm."""
         with socket.socket(socket.AF_UNIX) as sock:
             try:
@@ -177,7 +177,7 @@ class Machine:
 
 
 class Three:
-    def __init__(self, tmp_path: Any, machines: List[Machine], text: Callable[..., str]) -> None:
+    def __init__(self, tmp_path: Any, machines: list[Machine], text: Callable[..., str]) -> None:
         self.tmp_path = tmp_path
         self.machines = machines
         self.text = text

@@ -2,7 +2,7 @@
 
 Rules of SPC-4, 5.13, for registrations by one path for each host. `test/data/sg_persist` has what the real one prints.
 """
-from typing import Any, Dict, List, Optional, Sequence
+from typing import Any, Optional, Sequence
 
 from sundog.solaris.run import Done
 
@@ -17,14 +17,14 @@ class Array:
     """`disks`: path -> host -> key; `held`: path -> who holds it, by type."""
 
     def __init__(self, *paths: str) -> None:
-        self.disks: Dict[str, Dict[str, int]] = {path: {} for path in paths}
-        self.held: Dict[str, Any] = {}
-        self.types: Dict[str, str] = {}
-        self.silent: List[str] = []                     # disks that cannot be opened
+        self.disks: dict[str, dict[str, int]] = {path: {} for path in paths}
+        self.held: dict[str, Any] = {}
+        self.types: dict[str, str] = {}
+        self.silent: list[str] = []                     # disks that cannot be opened
         self.attentions = 0                             # how often a unit attention comes first
         self.knows_abort = True
         self.lasting = False
-        self.asked: List[Sequence[str]] = []
+        self.asked: list[Sequence[str]] = []
 
     def run_on(self, host: str) -> Any:
         def run(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
@@ -36,7 +36,7 @@ class Array:
     def may_write(self, host: str, path: str) -> bool:
         return path not in self.held or host in self.disks[path]
 
-    def _answer(self, host: str, words: List[str]) -> Any:
+    def _answer(self, host: str, words: list[str]) -> Any:
         path = words[-1]
         options = dict(word.partition("=")[::2] for word in words[:-1])
         if path in self.silent or path not in self.disks:
@@ -46,7 +46,7 @@ class Array:
             return ATTENTION, "", "PR in (Read keys): Unit attention\n"
         return self._in(path, options) if "--in" in options else self._out(host, path, options)
 
-    def _in(self, path: str, options: Dict[str, str]) -> Any:
+    def _in(self, path: str, options: dict[str, str]) -> Any:
         keys = list(self.disks[path].values())
         if "--read-keys" in options:
             lines = "".join(f"    {key:#x}\n" for key in keys)
@@ -64,7 +64,7 @@ class Array:
         return 0, (f"  PR generation=0x1, Reservation follows:\n    Key={key:#x}\n    scope: LU_SCOPE,  type: "
                    f"{TYPES[self.types[path]]}\n"), ""
 
-    def _out(self, host: str, path: str, options: Dict[str, str]) -> Any:
+    def _out(self, host: str, path: str, options: dict[str, str]) -> Any:
         keys = self.disks[path]
         if "--register-ignore" in options:
             keys[host] = int(options["--param-sark"], 16)
@@ -78,7 +78,7 @@ class Array:
             return 0, "", ""
         return self._preempt(host, path, options)
 
-    def _preempt(self, host: str, path: str, options: Dict[str, str]) -> Any:
+    def _preempt(self, host: str, path: str, options: dict[str, str]) -> Any:
         if "--preempt-abort" in options and not self.knows_abort:
             return ILLEGAL, "", "PR out (Preempt and abort): bad field in cdb or parameter list (perhaps unsupported " \
                 "service action)\n"

@@ -1,7 +1,7 @@
 """Fence devices in memory, and what a Fencer with them has been asked, has said and has done."""
 import asyncio
 import threading
-from typing import Any, Coroutine, Dict, List, Tuple
+from typing import Any, Coroutine
 
 from sundog.config.model import Cluster, FenceLevel
 from sundog.core.ledger.events import FenceDone
@@ -14,7 +14,7 @@ class Board(Device):
     """`power` is shared by the devices of a node; a device in `dead` does not answer, one in `hung` waits for `go`,
     one in `broken` fails as nobody foresaw, one in `stuck` when the power is to be switched on; one in `slow` refuses
     that so many times."""
-    power: Dict[str, str] = {}
+    power: dict[str, str] = {}
 
     def __init__(self, level: FenceLevel, node: str, world: "World") -> None:
         super().__init__(level, node)
@@ -48,20 +48,20 @@ class Board(Device):
 
 
 class World:
-    def __init__(self, **levels: Tuple[FenceLevel, ...]) -> None:
+    def __init__(self, **levels: tuple[FenceLevel, ...]) -> None:
         self.cluster = Cluster("c", "k", {}, {}, {}, fence=levels)
-        self.power: Dict[str, str] = {}
-        self.asked: List[str] = []
-        self.asked_at: List[float] = []
-        self.dead: List[str] = []
-        self.hung: List[str] = []
-        self.broken: Dict[str, Exception] = {}
-        self.stuck: Dict[str, Exception] = {}
-        self.slow: Dict[str, int] = {}
+        self.power: dict[str, str] = {}
+        self.asked: list[str] = []
+        self.asked_at: list[float] = []
+        self.dead: list[str] = []
+        self.hung: list[str] = []
+        self.broken: dict[str, Exception] = {}
+        self.stuck: dict[str, Exception] = {}
+        self.slow: dict[str, int] = {}
         self.go = threading.Event()
         self.done: "asyncio.Queue[FenceDone]" = asyncio.Queue()
-        self.journal: List[str] = []
-        self.tasks: List[Any] = []
+        self.journal: list[str] = []
+        self.tasks: list[Any] = []
         self.needed = True
 
     def fencer(self) -> Fencer:

@@ -1,6 +1,6 @@
 """Fence devices by what real tools print."""
 from pathlib import Path
-from typing import Any, Callable, Dict, List, Optional, Sequence
+from typing import Any, Callable, Optional, Sequence
 
 import pytest
 
@@ -34,8 +34,8 @@ class Tool:
     def __init__(self, rc: int, out: str = "", err: str = "", timed_out: bool = False) -> None:
         self.answer = (rc, out, err)
         self.timed_out = timed_out
-        self.asked: List[Sequence[str]] = []
-        self.inputs: List[Optional[str]] = []
+        self.asked: list[Sequence[str]] = []
+        self.inputs: list[Optional[str]] = []
 
     def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
         self.asked.append(argv)
@@ -198,7 +198,7 @@ def test_what_redfish_answers_becomes_an_error(password: str, status: int, text:
     ({"PowerState": "On"}, ON), ({"PowerState": "PoweringOn"}, ON), ({"PowerState": "PoweringOff"}, ON),
     ({"PowerState": "Paused"}, ON), ({"PowerState": "Off"}, OFF), ({"PowerState": None}, UNKNOWN), ({}, UNKNOWN)])
 def test_a_host_is_off_only_when_redfish_says_just_that(password: str, monkeypatch: pytest.MonkeyPatch,
-                                                        said: Dict[str, Any], state: str) -> None:
+                                                        said: dict[str, Any], state: str) -> None:
     level = FenceLevel("redfish", Redfish("10.9.0.1", "sundog", password, "unchecked", "/redfish/v1/Systems/1"))
     device = RedfishDevice(level, "n1")
     monkeypatch.setattr(device, "_get", lambda path, until: said)
@@ -229,7 +229,7 @@ def test_manual_asks_for_an_operator_and_never_says_off() -> None:
 
 
 def test_each_type_has_its_device(password: str) -> None:
-    kinds: Dict[str, Any] = {"ipmi": Ipmi("10.9.0.1", "x", password), "agent": Agent("fence_x"), "manual": Manual(),
+    kinds: dict[str, Any] = {"ipmi": Ipmi("10.9.0.1", "x", password), "agent": Agent("fence_x"), "manual": Manual(),
                              "redfish": Redfish("10.9.0.1", "x", password, "unchecked")}
     for kind, params in kinds.items():
         assert device_of(FenceLevel(kind, params), "n1").level.type == kind

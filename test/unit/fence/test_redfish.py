@@ -7,7 +7,7 @@ import subprocess
 import threading
 import warnings
 from pathlib import Path
-from typing import Any, Callable, Dict, Iterator, List, Optional
+from typing import Any, Callable, Iterator, Optional
 
 import pytest
 
@@ -31,11 +31,11 @@ class Service(http.server.ThreadingHTTPServer):
         self.context = context
         self.power = "On"
         self.basic = True
-        self.sessions: Dict[str, str] = {}
+        self.sessions: dict[str, str] = {}
         self.refuses: Any = None
-        self.resets: Optional[List[str]] = RESETS
+        self.resets: Optional[list[str]] = RESETS
         self.by_info = False
-        self.done: List[str] = []
+        self.done: list[str] = []
         self.ended = threading.Event()
 
     def finish_request(self, request: Any, client_address: Any) -> None:
@@ -45,8 +45,8 @@ class Service(http.server.ThreadingHTTPServer):
     def handle_error(self, request: Any, client_address: Any) -> None:
         """A client that does not trust it."""
 
-    def system(self) -> Dict[str, Any]:
-        action: Dict[str, Any] = {"target": SYSTEM + "/Reset"}
+    def system(self) -> dict[str, Any]:
+        action: dict[str, Any] = {"target": SYSTEM + "/Reset"}
         if self.by_info:
             action["@Redfish.ActionInfo"] = SYSTEM + "/ResetActionInfo"
         elif self.resets is not None:
@@ -199,7 +199,7 @@ def test_a_controller_says_itself_why_it_refuses(device: Any, service: Service) 
 @pytest.mark.parametrize(("resets", "doings"), [(RESETS, []), ([*RESETS, "Suspend", "Resume"], ["On", "ForceOff"]),
                                                 (None, ["On", "ForceOff"])])
 def test_a_machine_that_may_be_suspended_is_not_off(device: Any, service: Service, by_info: bool,
-                                                    resets: Optional[List[str]], doings: List[str]) -> None:
+                                                    resets: Optional[list[str]], doings: list[str]) -> None:
     service.power = "Off"
     service.resets = resets
     service.by_info = by_info

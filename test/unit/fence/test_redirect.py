@@ -4,7 +4,7 @@ import http.server
 import json
 import threading
 from pathlib import Path
-from typing import Any, Iterator, List
+from typing import Any, Iterator
 
 import pytest
 
@@ -20,7 +20,7 @@ class Controller(http.server.ThreadingHTTPServer):
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
         self.to = "{}/"
-        self.asked: List[str] = []
+        self.asked: list[str] = []
 
 
 class Handler(http.server.BaseHTTPRequestHandler):

@@ -2,7 +2,7 @@
 import asyncio
 import selectors
 from collections import namedtuple
-from typing import Any, Callable, Coroutine, List, Optional, Tuple
+from typing import Any, Callable, Coroutine, Optional
 
 import pytest
 
@@ -21,7 +21,7 @@ class Skip(selectors.SelectSelector):
     """Does not wait: the clock is put to where the wait would have ended."""
     now = 0.0
 
-    def select(self, timeout: Optional[float] = None) -> "List[Tuple[selectors.SelectorKey, int]]":
+    def select(self, timeout: Optional[float] = None) -> "list[tuple[selectors.SelectorKey, int]]":
         self.now += timeout or 0.0
         return super().select(0)
 

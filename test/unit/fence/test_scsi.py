@@ -5,7 +5,7 @@ import signal
 import threading
 import time
 from pathlib import Path
-from typing import Any, Dict
+from typing import Any
 
 import pytest
 
@@ -47,7 +47,7 @@ def device(array: Array, me: str = "n2", **more: Any) -> ScsiDevice:
 
 
 def claimed(array: Array, me: str, may: bool = True, members: Any = ("n1", "n2", "n3"),
-            known: Any = ()) -> Dict[str, Any]:
+            known: Any = ()) -> dict[str, Any]:
     by = Claimant("shop", key("shop", me), {node: key("shop", node) for node in members}, lambda: may, frozenset(known))
     return dict(claim_all((A, B), by, 5.0, array.run_on(me)))
 

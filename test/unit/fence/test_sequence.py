@@ -1,6 +1,6 @@
 """Power is believed to be off, or on, only when the device reads so."""
 from pathlib import Path
-from typing import Any, List, Optional, Sequence
+from typing import Any, Optional, Sequence
 
 import pytest
 
@@ -23,7 +23,7 @@ from unit.fence.test_devices import Tool, agent_with
 class Board(Device):
     """A node whose power goes off some readings after it was told to."""
 
-    def __init__(self, states: List[Any], timeout_s: float = 20.0) -> None:
+    def __init__(self, states: list[Any], timeout_s: float = 20.0) -> None:
         super().__init__(FenceLevel("manual", Manual(), timeout_s), "n1")
         self.states = states
         self.offs = 0
@@ -88,7 +88,7 @@ def test_a_machine_that_may_be_suspended_is_switched_on_first_and_left_off(
     off = switch_off(agent_with(tmp_path, monkeypatch, machine, Agent(agent)))
     assert machine.state == "off" and not off.acted
     asleep = agent_with(tmp_path, monkeypatch, Machine(state, wakes=False), Agent(agent), 0.1)
-    pauses: List[float] = []
+    pauses: list[float] = []
     with pytest.raises(NoAnswer, match="does not read back 'on'"):
         switch_off(asleep, clock=lambda: sum(pauses), sleep=pauses.append)
 
@@ -139,7 +139,7 @@ def test_a_reading_that_this_host_cannot_make_is_made_again() -> None:
 
 
 @pytest.mark.parametrize("states", [[ON], [UNKNOWN], [ON, ON, UNKNOWN]])
-def test_power_off_that_is_never_read_back_is_not_believed(states: List[Any]) -> None:
+def test_power_off_that_is_never_read_back_is_not_believed(states: list[Any]) -> None:
     board = Board(states, 5.0)
     with pytest.raises(NoAnswer, match="'off' within 5 s"):
         board.switch_off()
@@ -155,7 +155,7 @@ def test_a_device_that_cannot_be_read_is_not_asked() -> None:
 class Sulking(Board):
     """A node that is off, whose board refuses, or takes and forgets, the first orders to switch it on."""
 
-    def __init__(self, answers: List[Any]) -> None:
+    def __init__(self, answers: list[Any]) -> None:
         super().__init__([OFF], 5.0)
         self.answers = answers
 

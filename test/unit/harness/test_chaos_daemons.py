@@ -3,7 +3,7 @@ import random
 import subprocess
 import sys
 from pathlib import Path
-from typing import Any, Dict, Iterator, List, Tuple
+from typing import Any, Iterator
 
 import pytest
 
@@ -16,7 +16,7 @@ TOP = Path(__file__).parents[3]
 class Running:
     """A lab whose hosts all run."""
 
-    def init_pids(self) -> Tuple[str, ...]:
+    def init_pids(self) -> tuple[str, ...]:
         return NODES
 
 
@@ -28,11 +28,11 @@ def daemon() -> Iterator["subprocess.Popen[bytes]"]:
     process.wait()
 
 
-def storm(monkeypatch: pytest.MonkeyPatch, found: List[int]) -> Tuple[Dict[str, int], List[str]]:
+def storm(monkeypatch: pytest.MonkeyPatch, found: list[int]) -> tuple[dict[str, int], list[str]]:
     """What is counted and said when a daemon is to be killed and these processes are found of it."""
     monkeypatch.setattr(chaos_site, "pids", lambda lab, node, word: found)
-    count: Dict[str, int] = {}
-    said: List[str] = []
+    count: dict[str, int] = {}
+    said: list[str] = []
     lab: Any = Running()
     chaos.Storm(lab, random.Random(1), said.append, count).daemon()
     return count, said

@@ -1,7 +1,7 @@
 """The watcher of chaos must see what it is there for: every way for a group to be active twice, and no other."""
 import io
 import json
-from typing import Any, Dict, FrozenSet, List, Tuple
+from typing import Any
 
 import pytest
 
@@ -10,7 +10,7 @@ from lab.chaos_watch import THAW_S, Watch
 from sunlab.places import Places
 
 DB = next(group for group in GROUPS if group.name == "db")
-NOTHING: Tuple[FrozenSet[str], str] = (frozenset(), "on")
+NOTHING: tuple[frozenset[str], str] = (frozenset(), "on")
 
 
 class Scene(Watch):
@@ -18,12 +18,12 @@ class Scene(Watch):
 
     def __init__(self) -> None:
         super().__init__(Places("none"), io.StringIO())
-        self.nodes: Dict[str, Tuple[FrozenSet[str], str]] = {}
+        self.nodes: dict[str, tuple[frozenset[str], str]] = {}
 
-    def see(self, node: str) -> Tuple[FrozenSet[str], str]:
+    def see(self, node: str) -> tuple[frozenset[str], str]:
         return self.nodes.get(node, NOTHING)
 
-    def noted(self, what: str) -> List[Dict[str, Any]]:
+    def noted(self, what: str) -> list[dict[str, Any]]:
         assert isinstance(self.out, io.StringIO)
         return [fact for fact in map(json.loads, self.out.getvalue().splitlines()) if fact["what"] == what]
 
@@ -49,7 +49,7 @@ def test_what_moved_between_two_looks_at_the_nodes_is_none() -> None:
     class Moving(Scene):
         looked = 0
 
-        def see(self, node: str) -> Tuple[FrozenSet[str], str]:
+        def see(self, node: str) -> tuple[frozenset[str], str]:
             self.looked += 1
             if (node == "n1" and self.looked <= 1) or (node == "n2" and self.looked > 1):
                 return DB.signs, "on"

@@ -3,7 +3,6 @@ import json
 import stat
 import sys
 from pathlib import Path
-from typing import List, Tuple
 
 import pytest
 from click.testing import CliRunner
@@ -39,7 +38,7 @@ def begin(tmp_path: Path, *words: str) -> int:
     return run(["--control", str(tmp_path / "control"), "init", *words])
 
 
-def said(capsys: pytest.CaptureFixture[str]) -> Tuple[str, str]:
+def said(capsys: pytest.CaptureFixture[str]) -> tuple[str, str]:
     out, err = capsys.readouterr()
     return out, err
 
@@ -197,7 +196,7 @@ def test_blank_partitions_of_disks_without_a_pool_may_vote(tmp_path: Path, monke
     folder.mkdir()
     ring = bytearray(1 << 20)
     ring[128 * 1024:128 * 1024 + 8] = (0x00BAB10C).to_bytes(8, "little")
-    sizes: List[Tuple[str, bytes]] = [
+    sizes: list[tuple[str, bytes]] = [
         ("c0t1d0s0", bytes(1 << 20)), ("c0t1d0s1", bytes(4096)), ("c0t1d0s2", bytes(1 << 20)),
         ("c0t1d0p0", bytes(1 << 20)),
         ("c0t2d0s0", bytes(ring)), ("c0t2d0s6", bytes(1 << 20)), ("c0t3d0s6", b"data" * (1 << 18))]

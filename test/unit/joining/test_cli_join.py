@@ -2,7 +2,7 @@
 import json
 import threading
 from pathlib import Path
-from typing import Any, Iterator, List, Tuple
+from typing import Any, Iterator
 
 import pytest
 from click.testing import CliRunner
@@ -22,7 +22,7 @@ links: {{lo: {{type: lan, network: 127.0.0.0/24}}}}
 
 
 @pytest.fixture
-def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Tuple[Places, Places]]:
+def hosts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[Places, Places]]:
     """n1, in a cluster, and n2, in none; the thread that a command runs in tells which of them it is on."""
     first, second = (Places(str(tmp_path / name), str(tmp_path / "var")) for name in ("n1", "n2"))
     Path(first.etc).mkdir()
@@ -47,10 +47,10 @@ class Hostid:
 
 
 def test_a_host_joins_by_what_the_other_shows(
-        hosts: Tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
+        hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
         capsys: pytest.CaptureFixture[str]) -> None:
-    shown: List[Any] = []
-    ended: List[int] = []
+    shown: list[Any] = []
+    ended: list[int] = []
     code = tmp_path / "code"
 
     def type_it(reception: Any, lasts_s: float) -> None:
@@ -86,7 +86,7 @@ def on_any_port(open_: Any) -> Any:
 
 
 def test_a_host_that_is_in_a_cluster_is_refused_before_anybody_is_asked(
-        hosts: Tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
+        hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
         capsys: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setattr(join, "PLACES", hosts[0])
     (tmp_path / "code").write_text("")
@@ -98,9 +98,9 @@ def test_a_host_that_is_in_a_cluster_is_refused_before_anybody_is_asked(
 
 
 def test_what_is_no_code_is_said_at_once_and_asked_for_again(
-        hosts: Tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(join, "at_a_terminal", lambda: True)
-    knocked: List[str] = []
+    knocked: list[str] = []
 
     def knock(host: str, port: int, code: str) -> None:
         knocked.append(code)
@@ -114,21 +114,21 @@ def test_what_is_no_code_is_said_at_once_and_asked_for_again(
 
 
 def test_the_code_is_no_argument_and_a_script_says_where_it_is(
-        hosts: Tuple[Places, Places], tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+        hosts: tuple[Places, Places], tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["join", "n1", "acorn", "bridge"]) == 2
     assert run(["--control", str(tmp_path / "control"), "join", "n1"]) == 2
     assert "give --code-file FILE and --yes" in capsys.readouterr()[1]
 
 
 def test_who_is_in_no_cluster_invites_nobody(
-        hosts: Tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
+        hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
         capsys: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setattr(invite, "PLACES", hosts[1])
     assert run(["--control", str(tmp_path / "control"), "invite"]) == 1
     assert "'sundog init' makes one" in capsys.readouterr()[1]
 
 
-def test_nobody_comes(hosts: Tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
+def test_nobody_comes(hosts: tuple[Places, Places], tmp_path: Path, monkeypatch: pytest.MonkeyPatch,
                       capsys: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setattr(invite, "LASTS_S", 0.01)
     monkeypatch.setattr(invite.Door, "open", on_any_port(invite.Door.open))

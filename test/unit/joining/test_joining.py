@@ -4,7 +4,7 @@ import threading
 import time
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Callable, Iterator, List, NamedTuple, Optional
+from typing import Any, Callable, Iterator, NamedTuple, Optional
 
 import pytest
 
@@ -53,7 +53,7 @@ class Site(NamedTuple):
     reception: Reception
     code: str
     port: int
-    told: List[str]
+    told: list[str]
 
     def join(self, guest: Guest = N2, typed: str = "", agrees: Callable[[Offer], bool] = lambda offer: True) -> Any:
         line = knock("127.0.0.1", self.port, typed or self.code)
@@ -63,7 +63,7 @@ class Site(NamedTuple):
             line.close()
 
     @property
-    def left(self) -> List[str]:
+    def left(self) -> list[str]:
         """What is on the host that joins."""
         return sorted(str(path.relative_to(self.guest.etc)) for path in Path(self.guest.etc).rglob("*"))
 
@@ -81,7 +81,7 @@ def site(tmp_path: Path, paper: Certificate, monkeypatch: pytest.MonkeyPatch) ->
     (etc / "cluster.yaml").write_text(FIRST.format(key=other / "key"))
     (etc / "key").write_text(KEY)
     monkeypatch.setattr("sundog.joining.reception.load_key_text", lambda path: (etc / "key").read_text())
-    told: List[str] = []
+    told: list[str] = []
     reception = Reception(Home(Control(str(tmp_path / "control")), Places(str(etc)), host(hostid=(0, "1\n", ""))[0]),
                           told.append)
     words = code.make()
@@ -106,7 +106,7 @@ def coordinator(site: Site) -> Iterator[Coordinator]:
 
 
 def test_a_host_that_has_the_code_gets_key_and_configuration_and_is_in_it(site: Site) -> None:
-    offers: List[Offer] = []
+    offers: list[Offer] = []
     cluster = site.join(agrees=lambda offer: not offers.append(offer))  # type: ignore[func-returns-value]
     assert offers == [Offer("shop", ("n1",), "n2", ("10.0.0.2", "192.168.7.2"))]
     assert cluster.nodes["n2"].addresses == ("10.0.0.2", "192.168.7.2")
@@ -222,7 +222,7 @@ def test_who_does_not_want_that_cluster_writes_nothing(site: Site) -> None:
 
 
 def test_one_code_lets_one_host_in(site: Site) -> None:
-    refused: List[str] = []
+    refused: list[str] = []
 
     def agrees(offer: Offer) -> bool:
         """While a person thinks about it, another host comes by the same code."""
@@ -240,7 +240,7 @@ def test_several_hosts_join_together_and_get_the_same_configuration(site: Site, 
     told = site.told
     Path(site.guest.key).write_text(KEY)                # one place for both here, who would be in each other's way
     host_.__init__(host_.home, told.append, 2)          # type: ignore[misc]
-    first: List[Any] = []
+    first: list[Any] = []
     n2 = threading.Thread(target=lambda: first.append(site.join()))
     n2.start()
     wait_for(lambda: "n2 is here, and waits for 1 more" in told)
@@ -292,7 +292,7 @@ def test_a_key_of_another_cluster_is_never_written_over(site: Site) -> None:
 
 
 def test_a_host_whose_line_broke_at_the_end_joins_again(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
-    broken: List[Optional[bool]] = [True]
+    broken: list[Optional[bool]] = [True]
     apply = site.home.apply
 
     def cut(old: Any, new: Any) -> str:

@@ -9,7 +9,7 @@ import socket
 from collections import Counter
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import Any, Callable, Dict, Iterator, List, NamedTuple, Tuple
+from typing import Any, Callable, Iterator, NamedTuple
 
 import pytest
 
@@ -29,7 +29,7 @@ class Family(NamedTuple):
     bits: int
     elsewhere: str                      # an address and a network that no host has
 
-    def seats(self, n: int) -> Tuple[str, str]:
+    def seats(self, n: int) -> tuple[str, str]:
         return f"{self.prefix}127.0.1.{n}", f"{self.prefix}127.0.2.{n}"
 
 
@@ -51,10 +51,10 @@ def cluster(family: Family) -> Cluster:
 class Ear:
     """A node's links, and what came in over them."""
 
-    def __init__(self, cluster: Cluster, name: str, boot: Tuple[str, int] = ("boot", 1), key: bytes = KEY) -> None:
+    def __init__(self, cluster: Cluster, name: str, boot: tuple[str, int] = ("boot", 1), key: bytes = KEY) -> None:
         self.heard: "asyncio.Queue[Heard]" = asyncio.Queue()
-        self.told: List[str] = []
-        self.texts: List[str] = []
+        self.told: list[str] = []
+        self.texts: list[str] = []
         self.lan = Lan(asyncio.get_running_loop(), cluster, name, boot, key, self.hears,
                        self.tells)
 
@@ -114,7 +114,7 @@ def test_a_body_arrives_once_and_counts_for_every_link(cluster):
 def lose(monkeypatch: pytest.MonkeyPatch, lost: Callable[[bytes, str], bool]) -> None:
     """Sockets opened from now on lose the datagrams for which `lost` holds: their bytes, and the address they go to."""
     class Path(socket.socket):
-        def sendto(self, datagram: bytes, to: Tuple[str, int]) -> int:      # type: ignore[override]
+        def sendto(self, datagram: bytes, to: tuple[str, int]) -> int:      # type: ignore[override]
             return len(datagram) if lost(datagram, to[0]) else super().sendto(datagram, to)
     monkeypatch.setattr(socket, "socket", Path)
 
@@ -290,7 +290,7 @@ def test_a_refusal_reaches_the_boot_that_is_meant_and_not_the_rightful_bearer_of
 def test_an_address_that_is_not_there_is_told_once_and_the_other_link_serves(cluster, family):
     async def scene() -> None:
         absent = NodeSpec("n1", (f"{family.elsewhere}1", family.seats(1)[1]))
-        nodes: Dict[str, NodeSpec] = {**cluster.nodes, "n1": absent}
+        nodes: dict[str, NodeSpec] = {**cluster.nodes, "n1": absent}
         network = f"{family.elsewhere}0/{family.bits}"
         links = {**cluster.links, "private": LanLink("private", network, cluster.links["private"].port)}
         one = Ear(replace(cluster, nodes=nodes, links=links), "n1")

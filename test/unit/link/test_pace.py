@@ -1,5 +1,4 @@
 """When a node is woken for every datagram and when it looks for many at once."""
-from typing import List
 
 from sundog.link.pace import Pace
 
@@ -18,7 +17,7 @@ def leader() -> Pace:
     return pace
 
 
-def looks(pace: Pace, begin: float, beats: int) -> List[float]:
+def looks(pace: Pace, begin: float, beats: int) -> list[float]:
     """When a leader looks that writes to the vote holders in each beat."""
     found = []
     for beat in range(beats):

@@ -1,6 +1,5 @@
 """Large bodies in parts: in any order they make the body whole, once; those that miss others cost a bounded memory."""
 import random
-from typing import List, Tuple
 
 import pytest
 from hypothesis import given
@@ -16,7 +15,7 @@ larges = st.builds(lambda seed, size: random.Random(seed).randbytes(size), st.in
                    st.integers(ROOM + 1, 9000))
 
 
-def numbered(*bodies: bytes) -> List[Tuple[int, bytes]]:
+def numbered(*bodies: bytes) -> list[tuple[int, bytes]]:
     """The parts of all bodies with the sequence numbers of their frames."""
     return list(enumerate((part for body in bodies for part in cut(body)), 7))
 

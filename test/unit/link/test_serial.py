@@ -7,7 +7,6 @@ import sys
 import termios
 import tty
 from collections import Counter
-from typing import Dict, List, Tuple
 
 import pytest
 from hypothesis import given, settings
@@ -20,7 +19,7 @@ from sundog.link.serial import LARGEST, PIECE, Outbox, Receiver, SerialLine, pie
 
 
 @given(st.lists(st.binary(max_size=3 * PIECE), max_size=5), st.integers(1, 97))
-def test_datagrams_come_out_as_they_went_in_however_the_bytes_are_cut(datagrams: List[bytes], step: int) -> None:
+def test_datagrams_come_out_as_they_went_in_however_the_bytes_are_cut(datagrams: list[bytes], step: int) -> None:
     line = b"".join(packet for number, one in enumerate(datagrams) for packet in pieces(number, one))
     receiver = Receiver()
     came = [one for at in range(0, len(line), step) for one in receiver.feed(line[at:at + step])]
@@ -87,7 +86,7 @@ class End:
     def __init__(self, path: str) -> None:
         self.came: "asyncio.Queue[bytes]" = asyncio.Queue()
         self.told: "asyncio.Queue[str]" = asyncio.Queue()
-        self.texts: List[str] = []
+        self.texts: list[str] = []
         self.unsent: "Counter[str]" = Counter()
         self.line = SerialLine(asyncio.get_running_loop(), "com1", path, 115200, self.came.put_nowait, lambda: None,
                                self.tell, self.unsent)
@@ -97,7 +96,7 @@ class End:
         self.texts.append(text)
 
 
-def terminal() -> Tuple[int, int, str]:
+def terminal() -> tuple[int, int, str]:
     """Both sides of a raw pseudo-terminal, and the name of the inner one, which stays open as a modem line does."""
     outer, inner = pty.openpty()
     tty.setraw(inner)
@@ -232,7 +231,7 @@ def test_a_line_that_nobody_reads_stalls_nothing_and_keeps_the_newest() -> None:
     ids=["in one datagram", "in parts"])
 def test_two_nodes_hear_each_other_over_a_serial_line_alone(body: Body) -> None:
     async def scene() -> None:
-        ends: Dict[str, Tuple[int, int, str]] = {node: terminal() for node in ("n1", "n2")}
+        ends: dict[str, tuple[int, int, str]] = {node: terminal() for node in ("n1", "n2")}
         loop = asyncio.get_running_loop()
         for node, other in (("n1", "n2"), ("n2", "n1")):
             def carry(source: int, sink: int) -> None:

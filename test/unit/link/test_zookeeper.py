@@ -5,7 +5,7 @@ import time
 from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
-from typing import Iterator, List, Tuple
+from typing import Iterator
 
 import pytest
 
@@ -45,7 +45,7 @@ def nodes(ensemble: Servers, request: pytest.FixtureRequest) -> Iterator["Nodes"
 class Nodes:
     def __init__(self, ensemble: Servers, path: str) -> None:
         self.holder = ZooKeeperHolder("zookeeper", ensemble.names, path)
-        self.made: List[ZooKeeper] = []
+        self.made: list[ZooKeeper] = []
 
     def node(self, cluster: str = "shop", key: bytes = KEY, **other: object) -> ZooKeeper:
         self.made.append(ZooKeeper(replace(self.holder, **other), cluster, key, 10.0))  # type: ignore[arg-type]
@@ -56,7 +56,7 @@ def block(writer: str, counter: int) -> Block:
     return Block(writer, (counter, writer), (counter, writer), Ledger(version=counter), counter, counter)
 
 
-def persistent(node: ZooKeeper, one: Block) -> Tuple[Block, ...]:
+def persistent(node: ZooKeeper, one: Block) -> tuple[Block, ...]:
     end = time.monotonic() + 60
     while True:
         try:
@@ -283,7 +283,7 @@ def test_only_the_ledger_that_the_next_ballot_carries_on_is_kept() -> None:
 
 
 def test_a_restore_deletes_the_old_ledger_unless_it_is_written_to(nodes: Nodes) -> None:
-    def stale(cleanup: ExitStack) -> List[votes.StaleHolder]:
+    def stale(cleanup: ExitStack) -> list[votes.StaleHolder]:
         survey = votes.Survey(Cluster("shop", "", {}, {}, {}, holders={"zookeeper": nodes.holder}), "n1", KEY, {}, (),
                               cleanup)
         survey.inspect_all()

@@ -7,7 +7,7 @@ import subprocess
 import threading
 import time
 from pathlib import Path
-from typing import Callable, Dict, List, Optional, Sequence
+from typing import Callable, Optional, Sequence
 
 from unit.ports import free_port
 
@@ -27,14 +27,14 @@ def here(argv: Sequence[str]) -> "subprocess.Popen[bytes]":
 class Servers:
     """An ensemble of `count` servers at `address`. `popen` starts a command where the servers are to be."""
 
-    def __init__(self, folder: Path, count: int, address: str = "127.0.0.1", ports: Optional[List[int]] = None,
+    def __init__(self, folder: Path, count: int, address: str = "127.0.0.1", ports: Optional[list[int]] = None,
                  popen: Popen = here) -> None:
         self.folder = folder
         self.address = address
         self.popen = popen
         self.ports = ports or [free_port() for _ in range(3 * count)]
         self.names = tuple(f"{address}:{self.ports[3 * number]}" for number in range(count))
-        self.processes: Dict[int, "subprocess.Popen[bytes]"] = {}
+        self.processes: dict[int, "subprocess.Popen[bytes]"] = {}
         members = [f"server.{number + 1}={address}:{self.ports[3 * number + 1]}:{self.ports[3 * number + 2]}"
                    for number in range(count)] if count > 1 else []
         for number in range(count):
@@ -94,7 +94,7 @@ class Relay:
         self.open.set()
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.name = f"127.0.0.1:{self.listener.getsockname()[1]}"
-        self.ends: List[socket.socket] = []
+        self.ends: list[socket.socket] = []
         threading.Thread(target=self._accept, daemon=True).start()
 
     def _accept(self) -> None:

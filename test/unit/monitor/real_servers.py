@@ -9,7 +9,7 @@ import tempfile
 import time
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import Callable, Dict, Iterator, List, Mapping, NamedTuple
+from typing import Callable, Iterator, Mapping, NamedTuple
 
 from sundog.kinds import MONITORS, Condition, State
 from sundog.monitor import ask
@@ -26,12 +26,12 @@ class Real(NamedTuple):
     """`lay_out` writes its files and gives its command. `wrong`: what makes it refuse. `type`: of its monitor."""
     type: str
     program: str
-    lay_out: Callable[[Path, int], List[str]]
+    lay_out: Callable[[Path, int], list[str]]
     params: Mapping[str, str] = {}
     wrong: Mapping[str, str] = {}
 
 
-def nginx(top: Path, port: int) -> List[str]:
+def nginx(top: Path, port: int) -> list[str]:
     (top / "users").write_text(f"shop:{{PLAIN}}{SECRET}\n")
     kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
     temporary = " ".join(f"{name}_temp_path {top}/{name};" for name in kinds)
@@ -44,7 +44,7 @@ def nginx(top: Path, port: int) -> List[str]:
     return ["/usr/sbin/nginx", "-e", f"{top}/log", "-c", f"{top}/conf"]
 
 
-def vsftpd(top: Path, port: int) -> List[str]:
+def vsftpd(top: Path, port: int) -> list[str]:
     (top / "empty").mkdir()
     (top / "conf").write_text(
         f"listen=YES\nbackground=NO\nlisten_address=127.0.0.1\nlisten_port={port}\nanonymous_enable=YES\n"
@@ -52,8 +52,8 @@ def vsftpd(top: Path, port: int) -> List[str]:
     return ["/usr/sbin/vsftpd", str(top / "conf")]
 
 
-def dovecot(protocol: str) -> Callable[[Path, int], List[str]]:
-    def lay_out(top: Path, port: int) -> List[str]:
+def dovecot(protocol: str) -> Callable[[Path, int], list[str]]:
+    def lay_out(top: Path, port: int) -> list[str]:
         (top / "conf").write_text(f"""base_dir = {top}/run
 state_dir = {top}/state
 log_path = {top}/log
@@ -83,7 +83,7 @@ service {protocol}-login {{
     return lay_out
 
 
-def slapd(top: Path, port: int) -> List[str]:
+def slapd(top: Path, port: int) -> list[str]:
     (top / "data").mkdir()
     (top / "conf").write_text(
         f"include /etc/ldap/schema/core.schema\npidfile {top}/pid\ndatabase ldif\nsuffix dc=example,dc=com\n"
@@ -93,7 +93,7 @@ def slapd(top: Path, port: int) -> List[str]:
     return ["/usr/sbin/slapd", "-d", "0", "-f", str(top / "conf"), "-h", f"ldap://127.0.0.1:{port}"]
 
 
-def named(top: Path, port: int) -> List[str]:
+def named(top: Path, port: int) -> list[str]:
     (top / "zone").write_text("$TTL 60\n@ IN SOA ns hostmaster 1 60 60 60 60\n@ IN NS ns\nns IN A 10.0.0.80\n"
                               "www IN CNAME ns\n")
     (top / "conf").write_text(
@@ -103,7 +103,7 @@ def named(top: Path, port: int) -> List[str]:
     return ["/usr/sbin/named", "-f", "-c", str(top / "conf")]
 
 
-def postfix(top: Path, port: int) -> List[str]:
+def postfix(top: Path, port: int) -> list[str]:
     for folder in ("conf", "queue", "data"):
         (top / folder).mkdir()
     shutil.chown(top / "data", "postfix")
@@ -120,7 +120,7 @@ def postfix(top: Path, port: int) -> List[str]:
     return ["/usr/sbin/postfix", "-c", str(top / "conf"), "start-fg"]
 
 
-def smbd(top: Path, port: int) -> List[str]:
+def smbd(top: Path, port: int) -> list[str]:
     folders = "".join(f"{name} directory = {top}/{name}\n" for name in ("lock", "state", "cache", "private", "pid"))
     (top / "conf").write_text(f"[global]\n{folders}ncalrpc dir = {top}/ncalrpc\ninterfaces = 127.0.0.1/8\n"
                               f"bind interfaces only = yes\nsmb ports = {port}\nlog file = {top}/log\n"
@@ -134,7 +134,7 @@ def smbd(top: Path, port: int) -> List[str]:
     return ["/usr/sbin/smbd", "--foreground", "--no-process-group", f"--configfile={top}/conf"]
 
 
-def ganesha(top: Path, port: int) -> List[str]:
+def ganesha(top: Path, port: int) -> list[str]:
     """Needs `private_network`, as rpcbind has a fixed port."""
     (top / "files").mkdir()
     (top / "conf").write_text(f"""NFS_CORE_PARAM {{ Protocols = 3, 4; NFS_Port = {port}; Enable_RQUOTA = false;
@@ -164,7 +164,7 @@ def private_network() -> Iterator[None]:
             assert libc.setns(before.fileno(), CLONE_NEWNET) == 0
 
 
-def tomcat(top: Path, port: int) -> List[str]:
+def tomcat(top: Path, port: int) -> list[str]:
     for folder in ("conf", "temp", "webapps/shop", "webapps/broken/WEB-INF"):
         (top / folder).mkdir(parents=True)
     shutil.copy(f"{TOMCAT}/etc/web.xml", top / "conf")
@@ -178,7 +178,7 @@ def tomcat(top: Path, port: int) -> List[str]:
     return ["/usr/bin/env", f"CATALINA_BASE={top}", f"{TOMCAT}/bin/catalina.sh", "run"]
 
 
-def postgres(top: Path, port: int) -> List[str]:
+def postgres(top: Path, port: int) -> list[str]:
     user = as_user("postgres")
     shutil.chown(top, "postgres")
     (top / "password").write_text(SECRET)
@@ -189,7 +189,7 @@ def postgres(top: Path, port: int) -> List[str]:
             "-F", "-c", "dynamic_shared_memory_type=mmap"]
 
 
-def mariadb(top: Path, port: int) -> List[str]:
+def mariadb(top: Path, port: int) -> list[str]:
     shutil.chown(top, "mysql", "mysql")
     base = ["--no-defaults", f"--datadir={top}/db", "--user=mysql"]
     subprocess.run(["/usr/bin/mariadb-install-db", *base, "--skip-test-db"], check=True, capture_output=True)
@@ -208,7 +208,7 @@ def expired_certificate(top: Path, owner: str) -> str:
     return str(top / "tls.pem")
 
 
-def as_user(name: str) -> List[str]:
+def as_user(name: str) -> list[str]:
     found = pwd.getpwnam(name)
     return ["/usr/bin/setpriv", f"--reuid={found.pw_uid}", f"--regid={found.pw_gid}", "--clear-groups"]
 
@@ -218,7 +218,7 @@ WRONG = {"user": "shop", "password_file": "wrong"}
 SHARE = {"share": "/export/files", "level": "write"}
 STRANGER = {"share": "/export/files/private", "uid": "1234"}
 SOURCE = "Driver=PostgreSQL Unicode;Server=@HOST@;Port=@PORT@;Database=postgres;CommLog=0"
-SERVERS: Dict[str, Real] = {
+SERVERS: dict[str, Real] = {
     "postgresql": Real("postgresql", f"{POSTGRES}/postgres", postgres,
                        {**LOGIN, "database": "postgres", "level": "write"}, WRONG),
     "odbc": Real("odbc", f"{POSTGRES}/postgres", postgres, {**LOGIN, "source": SOURCE, "level": "write"}, WRONG),
@@ -269,7 +269,7 @@ class Running:
             time.sleep(0.05)
         return found
 
-    def all(self) -> List[int]:
+    def all(self) -> list[int]:
         """Its processes, and theirs: some servers give each a session of its own."""
         parents = {}
         for stat in Path("/proc").glob("[0-9]*/stat"):
@@ -292,7 +292,7 @@ class Running:
 
     def end(self) -> None:
         """All of it at once: stopped, so that none begins another meanwhile."""
-        found: List[int] = []
+        found: list[int] = []
         while self.process.poll() is None and found != self.all():
             found = self.all()
             self.signal(signal.SIGSTOP)
@@ -303,7 +303,7 @@ class Running:
         while any(map(has_files, found)):
             time.sleep(0.01)
 
-    def params(self, given: Mapping[str, str]) -> Dict[str, str]:
+    def params(self, given: Mapping[str, str]) -> dict[str, str]:
         """Passwords in files of their own."""
         found = dict(given)
         if "password_file" in found:

@@ -1,7 +1,7 @@
 """Monitors of databases: what they make of a server's errors, and of what is no database."""
 import sys
 from pathlib import Path
-from typing import Any, List
+from typing import Any
 
 import pytest
 
@@ -88,7 +88,7 @@ def test_the_platforms_own_package_of_a_driver_is_named(monkeypatch):
 
 def test_without_its_password_mysql_is_not_even_called() -> None:
     pytest.importorskip("pymysql")
-    called: List[Any] = []
+    called: list[Any] = []
     with server(called.append) as port:
         params = {"port": str(port), "user": "shop", "password_file": "/no/such/file"}
         found = ask("mysql", made(MONITORS.module("mysql").Params, params), 2.0)

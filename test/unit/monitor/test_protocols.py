@@ -4,7 +4,7 @@ import ssl
 import threading
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any, Dict, List
+from typing import Any
 
 import pytest
 
@@ -27,7 +27,7 @@ def look(type_name: str, port: int, within_s: float = 10.0, **params: str) -> St
 
 
 @pytest.fixture()
-def login(tmp_path: Path) -> Dict[str, str]:
+def login(tmp_path: Path) -> dict[str, str]:
     file = tmp_path / "password"
     file.write_text("pass \"word\"\n")
     file.chmod(0o600)
@@ -52,7 +52,7 @@ def login(tmp_path: Path) -> Dict[str, str]:
     ("imap", [b"* BYE disabled\r\n"], BAD, "it answers '* BYE disabled'"),
 ])
 def test_a_server_of_lines_is_asked_in_its_own_language(
-        type_name: str, replies: List[bytes], condition: Condition, said: str) -> None:
+        type_name: str, replies: list[bytes], condition: Condition, said: str) -> None:
     with server(says(*replies)) as port:
         found = look(type_name, port)
     assert found.condition is condition and said in found.detail, found
@@ -80,8 +80,8 @@ def test_half_a_line_is_no_answer_yet(timed_from_first_answer: None) -> None:
     ("pop3", [b"+OK\r\n", b"+OK\r\n", b"-ERR [AUTH] wrong\r\n"], b'PASS pass "word"\r\n'),
     ("imap", [b"* OK\r\n", b"a NO wrong\r\n"], b'a LOGIN "shop" "pass \\"word\\""\r\n')])
 def test_a_login_that_is_refused_makes_nothing_ill_and_is_told(
-        type_name: str, replies: List[bytes], heard: bytes, login: Dict[str, str]) -> None:
-    lines: List[bytes] = []
+        type_name: str, replies: list[bytes], heard: bytes, login: dict[str, str]) -> None:
+    lines: list[bytes] = []
 
     def act(line: socket.socket) -> None:
         with line.makefile("rb") as file:
@@ -100,7 +100,7 @@ def test_a_login_that_is_refused_makes_nothing_ill_and_is_told(
     ("imap", b"* OK\r\n", b"a STARTTLS\r\n", b"a OK\r\n", [b"a OK\r\n", b"a OK\r\n"]),
     ("pop3", b"+OK\r\n", b"STLS\r\n", b"+OK\r\n", [b"+OK\r\n"])])
 def test_a_conversation_goes_on_by_tls(
-        type_name: str, greeting: bytes, asks: bytes, goes_on: bytes, rest: List[bytes]) -> None:
+        type_name: str, greeting: bytes, asks: bytes, goes_on: bytes, rest: list[bytes]) -> None:
     context = certificate().context
 
     def act(line: socket.socket) -> None:
@@ -162,7 +162,7 @@ LDAP_OK = bytes.fromhex("0a0100 0400 0400")
     ([b"\x30\x84\xff\xff\xff\xff" + b"x" * 300_000], UNSURE, "it does not speak LDAP"),
     ([b"\x30\x80"], UNSURE, "it does not speak LDAP"), ([b"\x30\x0c\2"], BAD, "hangs up after half an answer"),
     ([], BAD, "127.0.0.1:")])
-def test_a_directory_finds_an_entry(replies: List[bytes], condition: Condition, said: str) -> None:
+def test_a_directory_finds_an_entry(replies: list[bytes], condition: Condition, said: str) -> None:
     def act(line: socket.socket) -> None:
         for reply in replies:
             line.recv(1000)
@@ -216,7 +216,7 @@ def by_tcp(records: bytes) -> Act:
     (lambda line: line.sendall(b"\0\1?"), {"expect": "10.0.0.80"}, UNSURE, "its answer is truncated"),
     (hangs_up, {}, GOOD, "it answers")])
 def test_a_truncated_answer_is_asked_for_again_by_tcp(
-        act: Act, params: Dict[str, str], condition: Condition, said: str) -> None:
+        act: Act, params: dict[str, str], condition: Condition, said: str) -> None:
     with ExitStack() as stack:
         while True:
             port = stack.enter_context(server(act))

@@ -1,6 +1,6 @@
 """Monitors of shared files, processes, services, and by a command of the operator's own."""
 import shlex
-from typing import Any, List
+from typing import Any
 
 import pytest
 
@@ -83,7 +83,7 @@ class Host:
     """Answers all commands with one text, and remembers them."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, rc: int, out: str) -> None:
-        self.asked: List[str] = []
+        self.asked: list[str] = []
         self.answer = rc, out
         monkeypatch.setattr(talk, "run", self)
         monkeypatch.setattr("sundog.monitor.parts.host.run", self)

@@ -1,5 +1,4 @@
 """When the monitor calls a resource ill: laws that hold whatever it sees, and the cases that they are about."""
-from typing import List, Tuple
 
 from hypothesis import given, settings
 from hypothesis import strategies as some
@@ -25,7 +24,7 @@ LOOKS = some.lists(some.builds(Look, some.sampled_from((GOOD, BAD, UNSURE)), sta
 quick = settings(max_examples=150, deadline=None)
 
 
-def course(looks: List[Look]) -> List[Tuple[str, Look, Judgement]]:
+def course(looks: list[Look]) -> list[tuple[str, Look, Judgement]]:
     """How each look is made, what it finds and what is thought then, as the monitor goes about it."""
     found = []
     now = Judgement()
@@ -38,7 +37,7 @@ def course(looks: List[Look]) -> List[Tuple[str, Look, Judgement]]:
 
 @quick
 @given(LOOKS)
-def test_nothing_is_called_ill_by_one_look_alone(looks: List[Look]) -> None:
+def test_nothing_is_called_ill_by_one_look_alone(looks: list[Look]) -> None:
     before = Judgement()
     for how, look, now in course(looks):
         if now.state == BAD != before.state:
@@ -48,7 +47,7 @@ def test_nothing_is_called_ill_by_one_look_alone(looks: List[Look]) -> None:
 
 @quick
 @given(LOOKS)
-def test_what_a_starved_monitor_sees_speaks_against_nobody(looks: List[Look]) -> None:
+def test_what_a_starved_monitor_sees_speaks_against_nobody(looks: list[Look]) -> None:
     before = Judgement()
     for _, look, now in course(looks):
         if look.starved and look.answer != GOOD:
@@ -58,7 +57,7 @@ def test_what_a_starved_monitor_sees_speaks_against_nobody(looks: List[Look]) ->
 
 @quick
 @given(some.lists(some.booleans(), max_size=30))
-def test_load_makes_nothing_ill_however_long_it_lasts(answers: List[bool]) -> None:
+def test_load_makes_nothing_ill_however_long_it_lasts(answers: list[bool]) -> None:
     """Looks time out now and then or always; the other way to look never finds anything wrong."""
     for how, _, now in course([Look(GOOD if answer else UNSURE) for answer in answers]):
         assert now.state != BAD
@@ -67,12 +66,12 @@ def test_load_makes_nothing_ill_however_long_it_lasts(answers: List[bool]) -> No
 
 @quick
 @given(LOOKS)
-def test_who_answers_is_well_at_once(looks: List[Look]) -> None:
+def test_who_answers_is_well_at_once(looks: list[Look]) -> None:
     for how, look, now in course(looks):
         assert how == SECOND or look.answer != GOOD or (now.state, now.then, now.unsure) == (GOOD, WAIT, 0)
 
 
-def states(*answers: str) -> List[Tuple[str, str]]:
+def states(*answers: str) -> list[tuple[str, str]]:
     return [(how, now.state) for how, _, now in course([Look(answer) for answer in answers])]
 
 

@@ -2,7 +2,7 @@
 import threading
 import time
 from pathlib import Path
-from typing import Any, List, Sequence
+from typing import Any, Sequence
 
 import pytest
 
@@ -25,7 +25,7 @@ class Commands:
         self.out = out
         self.timed_out = timed_out
         self.asked = 0
-        self.limits: List[float] = []
+        self.limits: list[float] = []
 
     def __call__(self, argv: Sequence[str], *, timeout_s: float, input: Any = None) -> Done:
         self.asked += 1
@@ -75,7 +75,7 @@ def test_a_look_is_what_the_type_finds(state: State, answer: str, monkeypatch: p
 
 
 def test_what_the_next_host_needs_is_kept_after_good_looks_and_spoils_none(monkeypatch: pytest.MonkeyPatch) -> None:
-    kept: List[str] = []
+    kept: list[str] = []
 
     def keep(host: Any, p: Any) -> None:
         kept.append(p.pool)
@@ -94,7 +94,7 @@ def test_a_pool_that_hangs_holds_one_process_and_no_look_at_its_share(monkeypatc
     monkeypatch.setattr(nfs_share, "probe", lambda host, p: State(Condition.ONLINE))
     begun = threading.Event()
     back = threading.Event()
-    limits: List[float] = []
+    limits: list[float] = []
 
     def hangs(argv: Sequence[str], *, timeout_s: float, input: Any = None) -> Done:
         limits.append(timeout_s)

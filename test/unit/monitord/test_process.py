@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 from pathlib import Path
-from typing import Any, Callable, Dict, Iterator
+from typing import Any, Callable, Iterator
 
 import pytest
 
@@ -34,8 +34,8 @@ exec sleep 60
 class Coordinator:
     """Says what is to be watched, and keeps what it is told."""
 
-    def __init__(self, path: str, groups: Dict[str, Any]) -> None:
-        self.groups: Dict[str, Any] = groups
+    def __init__(self, path: str, groups: dict[str, Any]) -> None:
+        self.groups: dict[str, Any] = groups
         self.told: Any = []
         self.connections: Any = []
         self.server = socket.socket(socket.AF_UNIX)
@@ -56,7 +56,7 @@ class Coordinator:
     def answer(self, connection: socket.socket) -> None:
         for line in connection.makefile():
             asked = json.loads(line)
-            answer: Dict[str, Any] = {"ok": True}
+            answer: dict[str, Any] = {"ok": True}
             if asked["op"] == "watched":
                 answer["watched"] = {"node": "n1", "groups": self.groups}
             else:
@@ -82,7 +82,7 @@ def until(claim: Callable[[], Any], within_s: float = 20.0) -> Any:
     return claim()
 
 
-def command(probe: str, within_s: float = 20.0) -> Dict[str, Any]:
+def command(probe: str, within_s: float = 20.0) -> dict[str, Any]:
     return {"type": "exec", "params": {"start": "true", "probe": probe, "timeout": "1s"}, "every_s": 1.0,
             "within_s": within_s, "needs": []}
 

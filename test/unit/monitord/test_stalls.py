@@ -1,6 +1,5 @@
 """A server that begins to answer and then hangs, and a "could not tell" that lasts."""
 import socket
-from typing import List
 
 import pytest
 
@@ -23,10 +22,10 @@ def database() -> World:
     return World(sql=resource("postgresql", start_wait_s=0.0, within_s=5.0))
 
 
-def overdue(world: World, *took_s: float) -> List[bool]:
+def overdue(world: World, *took_s: float) -> list[bool]:
     """Of each long look, when they take these times."""
     watch = world.watch
-    found: List[bool] = []
+    found: list[bool] = []
     while len(found) < len(took_s):
         world.now = max(world.now, watch.next_at())
         watch.pass_time(world.now)

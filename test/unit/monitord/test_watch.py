@@ -1,5 +1,5 @@
 """When the monitor looks at what, and what it tells: a world of looks that answer at once, or never."""
-from typing import Any, Callable, Dict, List, Optional, Tuple
+from typing import Any, Callable, Optional
 
 import pytest
 
@@ -10,21 +10,21 @@ Answer = Callable[[Order], Optional[Look]]
 WELL = Look(GOOD, "fine")
 
 
-def resource(type_name: str = "zpool", *needs: str, **more: Any) -> Dict[str, Any]:
+def resource(type_name: str = "zpool", *needs: str, **more: Any) -> dict[str, Any]:
     return {"type": type_name, "params": {}, "every_s": 10.0, "within_s": 30.0, "needs": list(needs), **more}
 
 
 class World:
     """`answers`: by resource, what a look finds now; None: it does not come back."""
 
-    def __init__(self, **resources: Dict[str, Any]) -> None:
+    def __init__(self, **resources: dict[str, Any]) -> None:
         self.watch = Watch()
         self.now = 1000.0
         self.resources = resources
         self.answers = dict.fromkeys(resources, WELL)
-        self.seconds: Dict[str, Look] = {}
-        self.looks: List[Tuple[float, str, str]] = []
-        self.told: List[Tuple[str, str, str]] = []
+        self.seconds: dict[str, Look] = {}
+        self.looks: list[tuple[float, str, str]] = []
+        self.told: list[tuple[str, str, str]] = []
         self.run = 1
         self.line()
 
@@ -52,7 +52,7 @@ class World:
             self.settle()
         self.now = until
 
-    def last(self, name: str) -> Tuple[str, str]:
+    def last(self, name: str) -> tuple[str, str]:
         return next((state, said) for resource, state, said in reversed(self.told) if resource == name)
 
 
@@ -101,7 +101,7 @@ def test_what_no_restart_helps_has_five_seconds_to_pass_however_often_the_system
 
 def test_what_a_resource_is_known_by_is_asked_again_in_its_own_turn() -> None:
     world = World(**{f"data{n}": resource() for n in range(40)})
-    asked: List[float] = []
+    asked: list[float] = []
     found = world.watch.found
 
     def note(now: float, order: Order, *more: Any) -> None:

@@ -6,7 +6,7 @@ import shutil
 import sys
 import zipfile
 from pathlib import Path
-from typing import Any, Dict, Iterator, List
+from typing import Any, Iterator
 
 import pytest
 
@@ -16,14 +16,14 @@ OWN = "service/high-availability/sundog-state"
 
 
 @pytest.fixture(scope="module")
-def build() -> Iterator[Dict[str, Any]]:
+def build() -> Iterator[dict[str, Any]]:
     """What pkg/build defines."""
     sys.path.insert(0, str(TOP / "pkg"))
     yield runpy.run_path(str(TOP / "pkg/build"), run_name="build")
     sys.path.remove(str(TOP / "pkg"))
 
 
-def dependencies() -> "List[tuple[str, List[str]]]":
+def dependencies() -> "list[tuple[str, list[str]]]":
     lines = (TOP / "pkg/sundog.p5m").read_text().splitlines()
     found = [dict.fromkeys(shlex.split(line)[1:]) for line in lines if line.startswith("depend ")]
     return [(next(iter(words)), [word[len("fmri=pkg:/"):] for word in words if word.startswith("fmri=")])
@@ -32,7 +32,7 @@ def dependencies() -> "List[tuple[str, List[str]]]":
 
 @pytest.mark.parametrize(("platform", "release", "packages"), [(one[0], one[1], one[2:]) for one in PLATFORMS],
                          ids=lambda value: value if isinstance(value, str) else "")
-def test_a_platform_has_what_the_package_requires(platform: str, release: str, packages: List[str]) -> None:
+def test_a_platform_has_what_the_package_requires(platform: str, release: str, packages: list[str]) -> None:
     for kind, names in dependencies():
         assert kind in ("type=require", "type=require-any")
         assert set(names) & {*packages, OWN}
@@ -61,7 +61,7 @@ def test_the_folders_of_the_operator_stay_when_the_package_goes() -> None:
         assert f"dir  path={folder} " in (TOP / "pkg/state.p5m").read_text()
 
 
-def test_of_a_wheel_the_python_files_and_the_licence_are_carried(build: Dict[str, Any], tmp_path: Path) -> None:
+def test_of_a_wheel_the_python_files_and_the_licence_are_carried(build: dict[str, Any], tmp_path: Path) -> None:
     wheel = tmp_path / "thing-1.0-cp39-cp39-linux.whl"
     with zipfile.ZipFile(wheel, "w") as made:
         for name in ("thing/__init__.py", "thing/fast.so", "thing/tests/test_it.py", "_yaml/__init__.py",
@@ -76,7 +76,7 @@ def test_of_a_wheel_the_python_files_and_the_licence_are_carried(build: Dict[str
     assert (tmp_path / path).read_text() == "thing/__init__.py"
 
 
-def test_the_manifest_has_the_form_of_pkgfmt(build: Dict[str, Any]) -> None:
+def test_the_manifest_has_the_form_of_pkgfmt(build: dict[str, Any]) -> None:
     """The expected text is what pkgfmt(1) of OmniOS made of these lines."""
     given = """\
 depend type=require-any fmri=pkg:/runtime/python-313 fmri=pkg:/runtime/python-39 fmri=pkg:/runtime/python-310
@@ -101,7 +101,7 @@ depend type=require-any fmri=pkg:/runtime/python-310 \
 
 
 def test_a_clone_without_its_past_makes_no_package_that_pkg_takes_for_an_old_one(
-        build: Dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
+        build: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(build["main"].__globals__, "run",
                         lambda *argv: "true" if "--is-shallow-repository" in argv else "")
     with pytest.raises(SystemExit, match="git fetch --unshallow"):
@@ -111,12 +111,12 @@ def test_a_clone_without_its_past_makes_no_package_that_pkg_takes_for_an_old_one
 @pytest.mark.parametrize(("argv", "said"), [
     (("no-such-tool", "x"), "there is no no-such-tool on this host"),
     ((sys.executable, "-c", "raise SystemExit(1)"), "has failed, and says above why")])
-def test_a_tool_that_is_missing_or_fails_is_named(build: Dict[str, Any], argv: Any, said: str) -> None:
+def test_a_tool_that_is_missing_or_fails_is_named(build: dict[str, Any], argv: Any, said: str) -> None:
     with pytest.raises(SystemExit, match=said):
         build["run"](*argv)
 
 
-def test_the_manual_pages_are_delivered(build: Dict[str, Any]) -> None:
+def test_the_manual_pages_are_delivered(build: dict[str, Any]) -> None:
     layout = build["layout"]
     pages = {action.values("path")[0]: text for action, text in layout.manuals(layout.Release("1.0", "", "2020-01-01"))}
     assert list(pages) == ["usr/share/man/man8/sundog.8", "usr/share/man/man8/sundogd.8",
@@ -124,7 +124,7 @@ def test_the_manual_pages_are_delivered(build: Dict[str, Any]) -> None:
     assert pages["usr/share/man/man8/sundog.8"].startswith(b".TH SUNDOG 8 ")
 
 
-def test_an_installed_sundog_tells_the_version_of_its_package(build: Dict[str, Any], tmp_path: Path) -> None:
+def test_an_installed_sundog_tells_the_version_of_its_package(build: dict[str, Any], tmp_path: Path) -> None:
     layout = build["layout"]
     items = layout.stamped(layout.from_tree(layout.Source(TOP, TOP / "lib")), "0.2.0-0.7")
     actions = layout.write(list(items), tmp_path)
@@ -132,7 +132,7 @@ def test_an_installed_sundog_tells_the_version_of_its_package(build: Dict[str, A
     assert actions[0].values("value") == ["pkg:/service/high-availability/sundog@0.2.0-0.7"]
 
 
-def test_a_damaged_wheel_in_the_cache_is_not_used(build: Dict[str, Any], tmp_path: Path,
+def test_a_damaged_wheel_in_the_cache_is_not_used(build: dict[str, Any], tmp_path: Path,
                                                   monkeypatch: pytest.MonkeyPatch) -> None:
     wheels = build["wheels"]
     for wheel in wheels.fetch():

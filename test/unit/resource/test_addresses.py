@@ -3,7 +3,7 @@ import socket
 import time
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any, List
+from typing import Any
 
 import pytest
 
@@ -31,7 +31,7 @@ def zone(state: str = "running", ip: str = "shared") -> "tuple[int, str, str]":
     return (0, f"0:global:running:/::ipkg:shared\n3:web1:{state}:/tank/web1:uuid:ipkg:{ip}\n", "")
 
 
-def changes(script: Script) -> List[str]:
+def changes(script: Script) -> list[str]:
     return [line for line in script.asked if line.split()[1] not in ("show-addr", "list", "-g", "show-addrprop")]
 
 
@@ -173,10 +173,10 @@ def test_an_address_that_another_machine_has_beside_its_owner_is_found_by_the_st
         monkeypatch: pytest.MonkeyPatch) -> None:
     here, script = host()
     script.answers = {"ipadm show-addr": (0, OWN, ""), "ipadm show-if": (0, "net0:ok\n", "")}
-    answers: List[List[str]] = [["2:8:20:a:b:c"], ["2:8:20:a:b:c", "0:1:2:3:4:5"]]
-    sources: List[str] = []
+    answers: list[list[str]] = [["2:8:20:a:b:c"], ["2:8:20:a:b:c", "0:1:2:3:4:5"]]
+    sources: list[str] = []
 
-    def rivals(interface: str, address: str, source: str, **_: Any) -> List[str]:
+    def rivals(interface: str, address: str, source: str, **_: Any) -> list[str]:
         sources.append(source)
         return answers.pop(0)
     monkeypatch.setattr(neighbours, "rivals", rivals)
@@ -197,8 +197,8 @@ def test_a_zone_cannot_have_the_first_address_of_an_interface(monkeypatch: pytes
 
 @pytest.mark.parametrize("others", [[], [7], [7, 8]])
 def test_on_ipmp_an_active_member_asks_who_answers_and_the_other_members_do_not_count(
-        others: List[int], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    asked_on: List[str] = []
+        others: list[int], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    asked_on: list[str] = []
 
     class Member:
         """Each has the number of its link six times as its MAC address."""

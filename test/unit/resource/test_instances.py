@@ -2,7 +2,6 @@
 import shlex
 import subprocess
 from dataclasses import replace
-from typing import List
 
 from hypothesis import given
 from hypothesis import strategies as st
@@ -35,7 +34,7 @@ def cluster(start: str = "/opt/app/run \"$HOME\" &", more: str = "") -> Cluster:
                  files={"zones/web1.cfg": "create -b\n"})
 
 
-def section(text: str, fmri: str) -> List[str]:
+def section(text: str, fmri: str) -> list[str]:
     """The lines from the choice of an instance to its refresh."""
     service, _, name = fmri.rpartition(":")
     lines = text.splitlines()

@@ -2,7 +2,7 @@
 import signal
 import subprocess
 from pathlib import Path
-from typing import Any, Dict, Iterator, Optional, Sequence
+from typing import Any, Iterator, Optional, Sequence
 
 import pytest
 
@@ -89,7 +89,7 @@ class Ipadm:
     """What ipmgmtd has noted beside what the kernel has; the first create-addr is killed between the two."""
 
     def __init__(self) -> None:
-        self.objects: Dict[str, Optional[str]] = {"net0/v4": "10.0.0.1/24"}
+        self.objects: dict[str, Optional[str]] = {"net0/v4": "10.0.0.1/24"}
         self.dies = True
 
     def __call__(self, argv: Sequence[str], **_: Any) -> Done:

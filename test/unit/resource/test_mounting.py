@@ -3,7 +3,7 @@ import os
 import socket
 import sys
 from pathlib import Path
-from typing import Any, Dict
+from typing import Any
 
 import pytest
 
@@ -56,7 +56,7 @@ def test_a_file_system_is_mounted_once_and_its_folder_made(place: Mountpoint) ->
 
 @pytest.mark.parametrize(("repair", "how"), [(None, "-o p"), ("safe", "-o p"), ("all", "-y")])
 def test_what_its_last_host_left_unclean_is_checked_first(place: Mountpoint, repair: Any, how: str) -> None:
-    answers: Dict[str, Any] = {"fsck -F ufs -m": (32, "", "needs checking"), f"fsck -F ufs {how}": NOTHING,
+    answers: dict[str, Any] = {"fsck -F ufs -m": (32, "", "needs checking"), f"fsck -F ufs {how}": NOTHING,
                                "mount": NOTHING}
     script = Script(answers)
     filesystem.start(Host(script), ufs(place, repair=repair), PERMIT)
@@ -289,7 +289,7 @@ def test_a_dataset_gets_what_is_configured_and_is_mounted_with_what_is_below(pla
 def test_a_dataset_mounts_what_is_below_a_child_with_canmount_noauto_but_nothing_locked(place: Mountpoint) -> None:
     listed = rows(f"tank/orders yes noauto off {place}", f"tank/orders/logs no noauto off {place}/logs",
                   f"tank/orders/logs/redo no on off {place}/logs/redo", f"tank/orders/secret no on off {place}/secret")
-    answers: Dict[str, Any] = {"zfs get -H -r -o name,value keystatus": rows("tank/orders/secret unavailable")}
+    answers: dict[str, Any] = {"zfs get -H -r -o name,value keystatus": rows("tank/orders/secret unavailable")}
     here, script = host(zfs_get=rows("canmount noauto", f"mountpoint {place}"), zfs_list=[listed, NOTHING],
                         zfs=NOTHING, **answers)
     dataset.start(here, ORDERS, PERMIT)

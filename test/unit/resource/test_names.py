@@ -4,7 +4,7 @@ import socket
 import struct
 import threading
 from pathlib import Path
-from typing import Any, Iterator, List, Tuple
+from typing import Any, Iterator
 
 import pytest
 
@@ -124,7 +124,7 @@ class NameServer:
     """On this machine, for one name; `code` 2 is a failure."""
 
     def __init__(self) -> None:
-        self.addresses: List[str] = []
+        self.addresses: list[str] = []
         self.code = 0
         self.flags = 0x8400
         self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -189,7 +189,7 @@ def test_a_key_that_is_missing_is_not_the_servers_fault(names: NameServer) -> No
 
 
 def test_a_name_is_changed_in_one_step_and_its_key_is_no_argument(names: NameServer) -> None:
-    said: List[Tuple[Any, Any]] = []
+    said: list[tuple[Any, Any]] = []
     here, script = host(true=NOTHING)
     names.addresses = ["10.0.0.7"]
     here.run = lambda argv, *, timeout_s, input: said.append((argv, input)) or script(argv, timeout_s=timeout_s)

@@ -1,6 +1,6 @@
 """What a group's own resources make speaks neither against a standby nor against a move."""
 from pathlib import Path
-from typing import Any, List
+from typing import Any
 
 import pytest
 
@@ -89,7 +89,7 @@ def standby(release: str = "omnios-r151050-1a", zones: str = "") -> Any:
 
 
 @pytest.mark.parametrize(("link", "unfit"), [("shop0", []), ("shop1", ["zone"])])
-def test_a_standby_needs_no_link_that_the_group_makes(file: Path, link: str, unfit: List[str]) -> None:
+def test_a_standby_needs_no_link_that_the_group_makes(file: Path, link: str, unfit: list[str]) -> None:
     file.write_text(f"create -b; set ip-type=exclusive; add net; set physical={link}; end")
     assert [name for name, _ in problems_of(standby(), read(NIC, "").cluster.groups["web"])] == unfit
 

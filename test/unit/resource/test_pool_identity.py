@@ -2,7 +2,7 @@
 import os
 import time
 from pathlib import Path
-from typing import List, Sequence
+from typing import Sequence
 
 import pytest
 
@@ -39,7 +39,7 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-def imports(script: Script) -> List[str]:
+def imports(script: Script) -> list[str]:
     return [line.partition("cachefile=none ")[2] for line in script.asked if line.startswith("zpool import")]
 
 
@@ -120,7 +120,7 @@ def test_zfs_is_had_to_call_the_disks_by_their_own_names_again(folder: Path) -> 
     pooldisks.note(command.Importable("ONLINE", "", ("c0t5d0",), "tank", OURS))
     here, script = host(zpool_list=AWAY, zpool_import=NOTHING, zfs_list=NOTHING)
     zpool.start(here, POOL, PERMIT)
-    hidden: List[bool] = []
+    hidden: list[bool] = []
 
     def status(argv: Sequence[str], **_: object) -> Done:
         hidden.append(not (folder / OURS).exists())

@@ -1,6 +1,6 @@
 """A pool is online with its data mounted, whatever `zpool import` says; what an operator does causes no failover."""
 from pathlib import Path
-from typing import Any, Dict, Tuple
+from typing import Any
 
 import pytest
 
@@ -26,14 +26,14 @@ def folders(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(shares, "TABLE", str(tmp_path / "sharetab"))
 
 
-def pool_of(*rows: str) -> Dict[str, Any]:
+def pool_of(*rows: str) -> dict[str, Any]:
     """Each row: NAME MOUNTED [CANMOUNT [ZONED [MOUNTPOINT]]]."""
     full = [(*words, *("on", "off", f"/sundog-none/{words[0]}")[len(words) - 2:]) for words in map(str.split, rows)]
     return {SYSTEMS: (0, "".join("\t".join(row) + "\n" for row in full), ""),
             "mount": (0, "".join(f"{row[0]} - {row[4]} zfs - no rw\n" for row in full if row[1] == "yes"), "")}
 
 
-def started(*rows: str, **more: Any) -> Tuple[Any, Any]:
+def started(*rows: str, **more: Any) -> tuple[Any, Any]:
     here, script = host(zpool_list=[AWAY, HERE], zpool_import=NOTHING, zpool_status=NOTHING, zfs_mount=NOTHING)
     script.answers.update({**pool_of(*rows), SHARES: NOTHING, "zfs get -H -p": NOTHING, **more})
     zpool.start(here, POOL, PERMIT)
@@ -65,7 +65,7 @@ def test_what_an_import_skips_is_neither_mounted_nor_missed() -> None:
     (("tank no off",), Condition.ONLINE, False),
     (("tank no", "tank/db yes"), Condition.FAILED, False),
     (("tank no off", "tank/db no"), Condition.FAILED, False)])
-def test_only_a_pool_without_its_data_fails(now: Tuple[str, ...], condition: Condition, warns: bool) -> None:
+def test_only_a_pool_without_its_data_fails(now: tuple[str, ...], condition: Condition, warns: bool) -> None:
     here, script = started("tank yes", "tank/db yes")
     script.answers.update(pool_of(*now))
     for _ in range(2):
@@ -75,7 +75,7 @@ def test_only_a_pool_without_its_data_fails(now: Tuple[str, ...], condition: Con
 
 @pytest.mark.parametrize(("rows", "condition"), [
     (("tank no", "tank/db no"), Condition.FAILED), (("tank no off", "tank/received no"), Condition.ONLINE)])
-def test_a_pool_that_an_earlier_version_has_started_is_checked(rows: Tuple[str, ...], condition: Condition) -> None:
+def test_a_pool_that_an_earlier_version_has_started_is_checked(rows: tuple[str, ...], condition: Condition) -> None:
     here, script = host(zpool_list=HERE, zpool_status=NOTHING)
     script.answers.update({**pool_of(*rows), SHARES: NOTHING, "zfs get -H -p": NOTHING})
     assert [zpool.probe(here, POOL).condition for _ in range(2)] == [condition] * 2

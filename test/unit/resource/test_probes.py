@@ -3,7 +3,7 @@ import ctypes
 import socket
 import struct
 from pathlib import Path
-from typing import Any, List, Optional, Tuple
+from typing import Any, Optional
 
 import pytest
 
@@ -145,7 +145,7 @@ OTHER = b"\0\1\2\3\4\5"[::-1]
 class Line:
     """A network on which `answers` come to any question."""
 
-    def __init__(self, *answers: Tuple[bytes, bytes]) -> None:
+    def __init__(self, *answers: tuple[bytes, bytes]) -> None:
         self.answers, self.mac, self.sent = list(answers), MINE, []   # type: ignore[var-annotated]
 
     def __call__(self, interface: str, kind: int) -> "Line":
@@ -154,14 +154,14 @@ class Line:
     def send(self, to: bytes, message: bytes) -> None:
         self.sent.append((to, message))
 
-    def receive(self, within_s: float) -> Optional[Tuple[bytes, bytes]]:
+    def receive(self, within_s: float) -> Optional[tuple[bytes, bytes]]:
         return self.answers.pop(0) if self.answers else None
 
     def close(self) -> None:
         pass
 
 
-def reply(mac: bytes, address: str) -> Tuple[bytes, bytes]:
+def reply(mac: bytes, address: str) -> tuple[bytes, bytes]:
     return mac, struct.pack("!HHBBH", 1, 0x800, 6, 4, 2) + mac + socket.inet_aton(address) + MINE + bytes(4)
 
 
@@ -202,7 +202,7 @@ def test_who_has_not_got_the_address_asks_in_its_own_name(address: str, source: 
 
 
 def test_the_question_is_not_put_at_each_look_and_long_not_after_an_answer(monkeypatch: pytest.MonkeyPatch) -> None:
-    asked: List[str] = []
+    asked: list[str] = []
     clock = [1e9]
     monkeypatch.setattr(neighbours.time, "time", lambda: clock[0])
 
@@ -231,7 +231,7 @@ class Library:
     """libdlpi as its manual has it: the answer to a question, then nothing."""
 
     def __init__(self) -> None:
-        self.calls: List[str] = []
+        self.calls: list[str] = []
         self.left = [reply(OTHER, "10.0.0.100")]
 
     def __getattr__(self, name: str) -> Any:

@@ -2,7 +2,7 @@
 import os
 import subprocess
 from pathlib import Path
-from typing import Any, Dict, List, Sequence
+from typing import Any, Sequence
 
 import pytest
 
@@ -30,7 +30,7 @@ class Server:
     def __init__(self, table: Path, online: Sequence[str] = ()) -> None:
         self.table = table
         self.online = set(online)
-        self.asked: List[str] = []
+        self.asked: list[str] = []
         self.smb_listed = "{}"
         self.paths = ""
         self.started_at = "1000.0"
@@ -280,13 +280,13 @@ def viewed(*view: Any) -> Any:
     return (0, "View Entry: 0\n    Host group   : {}\n    Target group : {}\n    LUN          : {}\n".format(*view), "")
 
 
-def comstar(**more: Any) -> Dict[str, Any]:
+def comstar(**more: Any) -> dict[str, Any]:
     return {"svcs": ONLINE, "stmfadm": NOTHING, "itadm": NOTHING, "svcprop": NOTHING, "ctstat": NOTHING,
             "zfs": (0, "always\n", ""),
             **{f"stmfadm {name.replace('_', '-')}": answer for name, answer in more.items()}}
 
 
-def changes(script: Script) -> List[str]:
+def changes(script: Script) -> list[str]:
     return [line.partition(" ")[2] for line in script.asked
             if line.split()[0] in ("stmfadm", "itadm") and not line.split()[1].startswith("list")]
 
@@ -418,7 +418,7 @@ FILES = "files: {type: nfs-share, path: /shop}"
      ["disk /dev/dsk/c0t1d0s0 of web.u is on nodes without a fence device"]),
     ("u: {type: nas, source: 'f:/x', mountpoint: /u}, v: {type: nas, source: 'f:/y', mountpoint: /u}",
      ["mountpoint '/u' of web.v is web.u's already"])])
-def test_the_configuration_is_told_of_orders_and_disks_that_do_harm(resources: str, said: List[str]) -> None:
+def test_the_configuration_is_told_of_orders_and_disks_that_do_harm(resources: str, said: list[str]) -> None:
     found = examine(SITE.format(resources=resources), name="x", types=parameters(), fetch=lambda _: "").problems
     told = [str(one) for one in found if "web." in str(one)]
     assert len(told) == len(said) and all(text in one for text, one in zip(said, told)), told
@@ -432,7 +432,7 @@ def test_the_configuration_is_told_of_orders_and_disks_that_do_harm(resources: s
     ("zpool, pool: tank", f"iscsi-target, target: '{IQN}', volumes: [tank/a, tank/b]"),
     ("vnic, vnic: shop0, over: net0", "floating-ip, address: 10.0.0.9/24, interface: shop0")])
 def test_what_lies_on_another_resource_has_to_need_it(base: str, upper: str) -> None:
-    def advice(between: str, needs: str = "") -> List[str]:
+    def advice(between: str, needs: str = "") -> list[str]:
         text = SITE.format(resources=f"a: {{type: {base}}}{between} b: {{type: {upper}{needs}}}")
         found = examine(text, name="x", types=parameters(), fetch=str).problems
         return [one.remedy for one in found if "is on web.a" in str(one)]

@@ -1,6 +1,5 @@
 """Start, stop, probe and preflight of each type, on hosts whose commands answer from a script."""
 from pathlib import Path
-from typing import List
 
 import pytest
 
@@ -205,7 +204,7 @@ def listed(state: str, path: object = "/shop/web1") -> "tuple[int, str, str]":
 NO_ZFS = (1, "", "cannot open '/shop/web1': not a ZFS filesystem\n")
 
 
-def changes(script: Script) -> List[str]:
+def changes(script: Script) -> list[str]:
     return [line for line in script.asked if not line.startswith(("zoneadm list", "zfs list"))]
 
 

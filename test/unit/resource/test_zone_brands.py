@@ -1,6 +1,6 @@
 """Each brand of zone by its own rules: how it is attached, stopped and checked."""
 from pathlib import Path
-from typing import Any, Dict, List
+from typing import Any
 
 import pytest
 
@@ -46,7 +46,7 @@ def world(state: str, path: Path, brand: str, **answers: Any) -> Any:
     return here, script
 
 
-def done(script: Script) -> List[str]:
+def done(script: Script) -> list[str]:
     """What zoneadm was told for the zone."""
     return [line.partition("-z web1 ")[2] for line in script.asked if line.startswith(("zoneadm -z", "pkill"))]
 
@@ -58,7 +58,7 @@ def done(script: Script) -> List[str]:
     ("solaris-kz", "installed", ["mark unavailable", "attach", "boot"]),
     ("illumos", "installed", ["boot"]),
     ("lx", "configured", ["attach", "boot"])])
-def test_a_zone_starts_as_its_brand_wants(path: Path, brand: str, state: str, wanted: List[str]) -> None:
+def test_a_zone_starts_as_its_brand_wants(path: Path, brand: str, state: str, wanted: list[str]) -> None:
     here, script = world(state, path, brand)
     zone.start(here, ZONE, ORDERLY)
     assert done(script) == wanted
@@ -150,7 +150,7 @@ def test_a_zone_that_the_host_shuts_down_already_is_waited_for(path: Path) -> No
 def test_a_zone_has_as_long_to_shut_down_as_its_host_lets_it(path: Path, brand: str, host_gives: str,
                                                              within_s: float) -> None:
     here, script = world("running", path, brand, svcprop=(0, f"{host_gives}\n", ""))
-    given: Dict[str, float] = {}
+    given: dict[str, float] = {}
 
     def run(argv: Any, *, timeout_s: float, **_: Any) -> Any:
         given[argv[-1]] = timeout_s
@@ -208,7 +208,7 @@ def test_a_standby_says_before_a_move_what_the_zone_will_miss(path: Path) -> Non
         "add device; set match=/dev/rdsk/c9*; end\n")
     here, _ = world("running", path, "ipkg", uname=(0, "omnios-r151050-1a\n", ""),
                     mount=(0, "rpool/ROOT/be - / zfs - no rw\n", ""))
-    known: Dict[str, str] = zone.known(here, ZONE)
+    known: dict[str, str] = zone.known(here, ZONE)
     assert known == {"zone web1": f"omnios-r151050-1a {path}"}
     other, _ = world("configured", "/tank/web1", "ipkg", uname=(0, "omnios-r151048-1a\n", ""))
     (path / "root").rmdir()

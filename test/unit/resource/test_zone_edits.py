@@ -1,7 +1,7 @@
 """A zonecfg by hand on the owner is told of, for it does not move with the zone."""
 import os
 from pathlib import Path
-from typing import Any, List, Sequence
+from typing import Any, Sequence
 
 import pytest
 
@@ -54,7 +54,7 @@ class Owner:
         self.state = self.state and "configured"
         zone.start(Host(self), ZONE, Permit(4, False, "first start"))
 
-    def warnings(self) -> List[str]:
+    def warnings(self) -> list[str]:
         """Of three looks."""
         states = [zone.probe(Host(self), ZONE) for _ in range(3)]
         assert {state.condition for state in states} == {Condition.ONLINE}

@@ -1,5 +1,4 @@
 """Which of a zone's file systems is mounted as its root after a crash, by what zfs list says of them."""
-from typing import Dict, List
 
 import pytest
 
@@ -15,13 +14,13 @@ OLDER = "shop/web1/ROOT/zbe-0\toff\tbe1\t{last}\n"
 
 
 def script(places: str, listed: str, last: str = "-") -> Script:
-    answers: Dict[str, "Answer | List[Answer]"] = {
+    answers: dict[str, "Answer | list[Answer]"] = {
         "zfs list -H -o name,mountpoint": (0, places, ""), "zfs list -H -r": (0, listed.format(last=last), ""),
         "zfs set": (0, "", ""), "mount": (0, "", "")}
     return Script(answers)
 
 
-def done(asked: Script) -> List[str]:
+def done(asked: Script) -> list[str]:
     return [line for line in asked.asked if not line.startswith("zfs list")]
 
 

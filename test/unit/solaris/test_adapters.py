@@ -1,5 +1,4 @@
 """What the host's commands print is read, in the words of illumos, of Solaris 11.4 and of zfs-fuse."""
-from typing import Type
 
 import pytest
 
@@ -72,7 +71,7 @@ def test_a_repository_that_does_not_answer_says_nothing_of_what_is_enabled() -> 
     ("cannot import 'tank': no such pool available\n", zpool.PoolNotFound),
     ("cannot import 'tank': one or more devices is currently unavailable\n", CommandFailed),
 ])
-def test_a_refused_import_is_told_in_words(said: str, error: Type[SundogError]) -> None:
+def test_a_refused_import_is_told_in_words(said: str, error: type[SundogError]) -> None:
     with pytest.raises(error) as told:
         zpool.import_pool(Script({"zpool import": (1, "", said)}), "tank", force=False, timeout_s=1)
     assert told.value.remedy

@@ -8,7 +8,7 @@ import socket
 import threading
 import time
 from pathlib import Path
-from typing import Iterator, List
+from typing import Iterator
 
 from sundog.failfast import server
 from sundog.solaris.run import Done, run
@@ -44,7 +44,7 @@ def test_failfast_keeps_its_deadline_though_ipmitool_cannot_be_read(tmp_path: Pa
     keeper = server.Keeper(str(tmp_path / "deadline"))
     ours, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_DGRAM)
     ours.setblocking(False)
-    ended: List[float] = []
+    ended: list[float] = []
     with hanging(tmp_path) as ipmitool, ours, theirs:
         deadline = server.now() + 0.3
         assert keeper.answer(f"arm 1 {deadline:.6f}".encode()) == b"ok 1"
@@ -55,7 +55,7 @@ def test_failfast_keeps_its_deadline_though_ipmitool_cannot_be_read(tmp_path: Pa
 
 
 def test_a_command_in_a_thread_holds_up_no_other_thread(tmp_path: Path) -> None:
-    done: List[Done] = []
+    done: list[Done] = []
     with hanging(tmp_path) as program:
         thread = threading.Thread(target=lambda: done.append(run([program], timeout_s=10)))
         thread.start()

@@ -5,7 +5,7 @@ import resource
 import signal
 import time
 from pathlib import Path
-from typing import Any, Iterator, List
+from typing import Any, Iterator
 
 import pytest
 
@@ -118,9 +118,9 @@ def test_a_host_without_processes_or_descriptors_says_so(monkeypatch: pytest.Mon
 
 
 @pytest.fixture
-def unkillable(monkeypatch: pytest.MonkeyPatch) -> Iterator[List[int]]:
+def unkillable(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[int]]:
     """Commands stay when they are killed, as those that hang in the kernel do; the pids of their groups."""
-    kept: List[int] = []
+    kept: list[int] = []
     real = os.killpg
     monkeypatch.setattr(os, "killpg", lambda pid, number: kept.append(pid))
     monkeypatch.setattr(module, "KILLED_WITHIN_S", 0.05)
@@ -133,14 +133,14 @@ def unkillable(monkeypatch: pytest.MonkeyPatch) -> Iterator[List[int]]:
     until_ended(["/bin/sleep", "77"])
 
 
-def until_ended(argv: List[str]) -> None:
+def until_ended(argv: list[str]) -> None:
     end = time.monotonic() + 10
     while unended.same(argv):
         assert time.monotonic() < end
         time.sleep(0.01)
 
 
-def test_a_command_that_hangs_in_the_kernel_does_not_hold_who_ran_it(unkillable: List[int]) -> None:
+def test_a_command_that_hangs_in_the_kernel_does_not_hold_who_ran_it(unkillable: list[int]) -> None:
     before = len(os.listdir("/proc/self/fd"))
     done = run(["/bin/sleep", "77"], timeout_s=0.2)
     assert (done.timed_out, done.ok, done.rc) == (True, False, -9)
@@ -149,7 +149,7 @@ def test_a_command_that_hangs_in_the_kernel_does_not_hold_who_ran_it(unkillable:
     assert unended.same(["/bin/sleep", "77"]) == unended.about("77") == unkillable
 
 
-def test_it_is_no_zombie_when_it_ends_after_all(unkillable: List[int]) -> None:
+def test_it_is_no_zombie_when_it_ends_after_all(unkillable: list[int]) -> None:
     run(["/bin/sleep", "77"], timeout_s=0.1)
     os.kill(unkillable[0], signal.SIGKILL)
     until_ended(["/bin/sleep", "77"])
@@ -157,7 +157,7 @@ def test_it_is_no_zombie_when_it_ends_after_all(unkillable: List[int]) -> None:
         os.waitpid(unkillable[0], 0)
 
 
-def test_what_hangs_is_not_started_without_end(unkillable: List[int]) -> None:
+def test_what_hangs_is_not_started_without_end(unkillable: list[int]) -> None:
     for _ in range(module.MOST_UNENDED):
         run(["/bin/sleep", "77"], timeout_s=0.02)
     with pytest.raises(CommandNotRun, match="'/bin/sleep 77' is not started again: 4 .*ps -fp"):

@@ -1,6 +1,5 @@
 """The lab file: what it may say, and that every mistake in it is said with its place."""
 from pathlib import Path
-from typing import List
 
 import pytest
 
@@ -21,7 +20,7 @@ files:
 """
 
 
-def problems(text: str, folder: Path) -> List[str]:
+def problems(text: str, folder: Path) -> list[str]:
     with pytest.raises(SpecError) as caught:
         parse(text, "lab.yaml", folder)
     return caught.value.problems

@@ -5,7 +5,7 @@ import os
 import threading
 import time
 from pathlib import Path
-from typing import Any, Callable, List
+from typing import Any, Callable
 
 import pytest
 
@@ -31,7 +31,7 @@ class Playing:
     name = "n1"
 
     def __init__(self) -> None:
-        self.dropped: List[str] = []
+        self.dropped: list[str] = []
 
     def do(self, name: str, **given: Any) -> None:
         self.dropped.append(given["thing"])
@@ -318,7 +318,7 @@ class Ready:
     name = "n1"
 
     def __init__(self, taken: bool = False) -> None:
-        self.taken, self.asked = taken, []      # type: bool, List[str]
+        self.taken, self.asked = taken, []      # type: bool, list[str]
 
     def do(self, name: str, **given: Any) -> None:
         self.asked.append(name)

@@ -6,7 +6,7 @@ import subprocess
 import sys
 import time
 from pathlib import Path
-from typing import Any, Iterator, List, Optional, Tuple
+from typing import Any, Iterator, Optional
 
 import pytest
 from hypothesis import HealthCheck, given, settings
@@ -39,7 +39,7 @@ def block(writer: str, counter: int) -> Block:
     return Block(writer, (counter, writer), (counter, writer), Ledger(), 1, counter)
 
 
-def persistent(node: Witness, one: Block) -> Tuple[Block, ...]:
+def persistent(node: Witness, one: Block) -> tuple[Block, ...]:
     """As the daemon does it: again until the pause after a failure is over."""
     end = time.monotonic() + 20
     while True:
@@ -63,7 +63,7 @@ class Watched:
 
     def __init__(self, sock: socket.socket) -> None:
         self.sock = sock
-        self.patience_s: List[Optional[float]] = []
+        self.patience_s: list[Optional[float]] = []
 
     def sendall(self, raw: bytes) -> None:
         self.patience_s.append(self.sock.gettimeout())
@@ -75,7 +75,7 @@ class Watched:
 
 def test_a_request_has_the_time_of_its_own_exchange_and_not_what_the_one_before_has_left(
         site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
-    made: List[Watched] = []
+    made: list[Watched] = []
     real = socket.create_connection
 
     def connect(*where: Any, **more: Any) -> Watched:

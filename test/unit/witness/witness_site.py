@@ -4,7 +4,7 @@ import base64
 import os
 import threading
 from pathlib import Path
-from typing import Dict, List, Optional
+from typing import Optional
 
 from sundog.config.witness import Settings
 from sundog.link.witness import Witness
@@ -18,12 +18,12 @@ class Site:
     """`said`: what the witness logged."""
 
     def __init__(self, folder: Path) -> None:
-        self.folder, self.said = folder, []     # type: Path, List[str]
+        self.folder, self.said = folder, []     # type: Path, list[str]
         self.port = free_port()
-        self.key_files: Dict[str, str] = {}
+        self.key_files: dict[str, str] = {}
         self.serve("shop")
         self._thread: Optional[threading.Thread] = None
-        self._nodes: List[Witness] = []
+        self._nodes: list[Witness] = []
 
     def serve(self, cluster: str, key: bytes = KEY) -> None:
         path = self.folder / f"{cluster}.key"

@@ -10,7 +10,7 @@ alert gets an end that lies far ahead.
 import json
 import time
 from datetime import datetime
-from typing import Any, Dict, List, Optional
+from typing import Any, Optional
 from urllib.parse import urlencode, urlsplit
 
 from sundog.alert import Message
@@ -45,7 +45,7 @@ def query_url(url: str, message: Message) -> str:
     return parts._replace(query=f"{parts.query}&{filters}" if parts.query else filters).geturl()
 
 
-def firing_severities(listing: bytes) -> Optional[List[str]]:
+def firing_severities(listing: bytes) -> Optional[list[str]]:
     """Return the severities in the answer to `query_url`, or None if it is no list of alerts."""
     try:
         alerts = json.loads(listing)
@@ -55,7 +55,7 @@ def firing_severities(listing: bytes) -> Optional[List[str]]:
     return [severity for severity in _SEVERITIES if severity in found] if isinstance(alerts, list) else None
 
 
-def alerts(message: Message, firing: Optional[List[str]], now: float) -> List[Dict[str, Any]]:
+def alerts(message: Message, firing: Optional[list[str]], now: float) -> list[dict[str, Any]]:
     """Return the alerts to post. `firing`: as `firing_severities` returns it. `now`: on Alertmanager's clock."""
     severity = message.level if message.level in _SEVERITIES else "info"
     if message.is_ping:
@@ -73,11 +73,11 @@ def ends_early(message: Message, behind_s: float) -> bool:
     return is_short_lived and behind_s > _CLOCKS_AGREE_S
 
 
-def _identity(message: Message) -> Dict[str, str]:
+def _identity(message: Message) -> dict[str, str]:
     return {"cluster": message.cluster, "key": message.key}
 
 
-def _alert(message: Message, severity: str, now: float, ends_at: float) -> Dict[str, Any]:
+def _alert(message: Message, severity: str, now: float, ends_at: float) -> dict[str, Any]:
     name = "SundogWatchdog" if message.is_ping else "SundogProblem" if message.problem else "SundogIncident"
     labels = {"alertname": name, **_identity(message), "severity": severity}
     if message.problem:

@@ -1,7 +1,7 @@
 """The request bodies of chat services. Text from outside stays text there: it formats nothing and mentions nobody."""
 import hashlib
 import re
-from typing import Any, Dict
+from typing import Any
 
 from sundog.alert import Message
 from sundog.alert.parts.outgoing import fit, json_size
@@ -17,9 +17,9 @@ _TEAMS_LINES = 60
 _TEAMS_COLOURS = {"critical": "attention", "warning": "warning", "unknown": "warning", "ok": "good"}
 
 
-def slack(message: Message) -> Dict[str, Any]:
+def slack(message: Message) -> dict[str, Any]:
     """For an incoming webhook. Notifications show `text`, and the channel shows the blocks."""
-    def plain_text(text: str, limit: int) -> Dict[str, Any]:
+    def plain_text(text: str, limit: int) -> dict[str, Any]:
         return {"type": "plain_text", "text": fit(text, limit, _escape_for_slack), "emoji": False}
 
     header = plain_text(message.subject, _SLACK_HEADER)
@@ -31,9 +31,9 @@ def slack(message: Message) -> Dict[str, Any]:
                        {"type": "section", "text": plain_text(text, _SLACK_SECTION)}]}
 
 
-def teams(message: Message) -> Dict[str, Any]:
+def teams(message: Message) -> dict[str, Any]:
     """An Adaptive Card for a workflow's webhook. It has text runs, because a TextBlock would obey Markdown."""
-    def paragraph(text: str, spacing: str, **style: str) -> Dict[str, Any]:
+    def paragraph(text: str, spacing: str, **style: str) -> dict[str, Any]:
         return {"type": "RichTextBlock", "spacing": spacing, "inlines": [{"type": "TextRun", "text": text, **style}]}
 
     subject = fit(message.subject, _SUBJECT_BYTES, _escape_for_teams, json_size)
@@ -50,7 +50,7 @@ def teams(message: Message) -> Dict[str, Any]:
             "attachments": [{"contentType": "application/vnd.microsoft.card.adaptive", "content": card}]}
 
 
-def google_chat(message: Message) -> Dict[str, Any]:
+def google_chat(message: Message) -> dict[str, Any]:
     """A text message. Its markup has no escapes, so subject and text are sent as code."""
     subject = fit(message.subject, _SUBJECT_BYTES, _escape_for_google_chat, json_size)
     text = fit(message.text.strip(), _TEXT_BYTES, _escape_for_google_chat, json_size)

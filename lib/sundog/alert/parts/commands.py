@@ -1,6 +1,6 @@
 """Runs a command that delivers a message, and quotes its output without the secrets of its command line."""
 import re
-from typing import List, Sequence
+from typing import Sequence
 
 from sundog.alert.parts.quoting import WITHHELD, reveals_secret
 from sundog.errors import SundogError
@@ -36,7 +36,7 @@ def run_to_success(name: str, argv: Sequence[str], input: str, timeout_s: float,
     raise SundogError(f"the command {name} {how}", clean(line, _QUOTED_CHARACTERS))
 
 
-def possible_secrets(command: str) -> List[str]:
+def possible_secrets(command: str) -> list[str]:
     """Return the parts of a command line that look like passwords or tokens."""
     found = [secret for pattern in _SECRETS_IN_COMMAND for secret in re.findall(pattern, command)]
     return [secret for secret in found if any(map(str.isalnum, secret))]

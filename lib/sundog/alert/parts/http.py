@@ -12,7 +12,7 @@ from email.message import Message as Headers
 from email.utils import mktime_tz, parsedate_tz
 from http import HTTPStatus
 from http.client import HTTPException, HTTPResponse, RemoteDisconnected
-from typing import Dict, Mapping, NamedTuple, Optional
+from typing import Mapping, NamedTuple, Optional
 from urllib.parse import SplitResult, urlsplit
 
 from sundog import alert
@@ -109,7 +109,7 @@ def _request_head(method: str, path: str, headers: Mapping[str, str]) -> bytes:
     return "\r\n".join([*lines, "", ""]).encode("ascii")
 
 
-def _proxy_headers(proxy: Proxy) -> Dict[str, str]:
+def _proxy_headers(proxy: Proxy) -> dict[str, str]:
     if not proxy.login:
         return {}
     return {"Proxy-Authorization": "Basic " + base64.b64encode(proxy.login.encode()).decode()}

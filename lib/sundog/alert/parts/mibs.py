@@ -1,7 +1,7 @@
 """A message as the variable bindings of a notification: of SUNDOG-MIB (pkg/mib), or of SYSLOG-MSG-MIB (RFC 5676)."""
 import os
 import time
-from typing import Any, List, Tuple
+from typing import Any
 
 from pysnmp.proto.rfc1902 import Integer32, ObjectIdentifier, OctetString, TimeTicks, Unsigned32
 
@@ -17,7 +17,7 @@ _SEVERITIES = {"error": 3, "warning": 4, "notice": 5}
 _KINDS = {"no-host": 1, "down": 2, "host-lost": 3, "degraded": 8, "unknown": 9, "moved": 4, "well": 5, "warning": 6,
           "ping": 10, "test": 7}
 
-Bindings = List[Tuple[str, Any]]
+Bindings = list[tuple[str, Any]]
 
 
 def sundog(message: Message) -> Bindings:

@@ -1,6 +1,6 @@
 """The events of PagerDuty's Events API v2."""
 import hashlib
-from typing import Any, Dict, List
+from typing import Any
 
 from sundog.alert import Message
 from sundog.alert.parts.outgoing import fit
@@ -11,7 +11,7 @@ _TEXT_CHARACTERS = 16000
 _SEVERITIES = {"critical": "critical", "warning": "warning", "unknown": "warning"}
 
 
-def events(message: Message, routing_key: str) -> List[Dict[str, Any]]:
+def events(message: Message, routing_key: str) -> list[dict[str, Any]]:
     """Return the events to send, in order.
 
     PagerDuty drops the resolve of an alert that it does not know. So an incident that was over before its first
@@ -30,7 +30,7 @@ def _dedup_key(message: Message) -> str:
     return key if len(key) <= _DEDUP_KEY_CHARACTERS else hashlib.sha256(key.encode()).hexdigest()
 
 
-def _payload(message: Message) -> Dict[str, Any]:
+def _payload(message: Message) -> dict[str, Any]:
     details = {"incident": message.incident, "groups": message.groups, "nodes": message.nodes,
                "text": fit(message.text, _TEXT_CHARACTERS)}
     return {"summary": fit(message.subject, _SUMMARY_CHARACTERS), "source": message.cluster,

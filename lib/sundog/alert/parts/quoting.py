@@ -8,7 +8,7 @@ import base64
 import html
 import quopri
 import re
-from typing import Iterable, Iterator, Set, Union
+from typing import Iterable, Iterator, Union
 from urllib.parse import unquote
 
 from sundog.text import clean
@@ -48,7 +48,7 @@ def _letters(text: str) -> str:
     return "".join(filter(str.isalnum, text.casefold()))
 
 
-def _pieces(secret: str) -> Set[str]:
+def _pieces(secret: str) -> set[str]:
     """A secret without letters gives the empty piece, which is found in any text."""
     letters = _letters(secret)
     return {letters[start:start + _PIECE] for start in range(max(len(letters) - _PIECE, 0) + 1)}

@@ -2,7 +2,7 @@
 import smtplib
 import socket
 import ssl
-from typing import Optional, Tuple
+from typing import Optional
 
 from sundog import alert
 from sundog.alert.parts.limits import AnswerCutOff, LimitedSocket
@@ -33,7 +33,7 @@ class Client(smtplib.SMTP):
         connection = socket.create_connection((host, port), timeout)
         return self._context.wrap_socket(connection, server_hostname=host) if self._context else connection
 
-    def getreply(self) -> Tuple[int, bytes]:
+    def getreply(self) -> tuple[int, bytes]:
         is_confirmation = self._last_code == _START_MAIL_INPUT
         timeout_s = self._confirmation_s if is_confirmation else self.reply_s
         if self.file is None:           # a new connection, or TLS has just begun

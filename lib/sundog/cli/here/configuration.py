@@ -4,7 +4,6 @@ It takes long to import: a command that also has subcommands that only look impo
 """
 import os
 from pathlib import Path
-from typing import List, Set
 
 from sundog.cli.parts.session import Session
 from sundog.config.edit import CannotEdit
@@ -32,7 +31,7 @@ def in_force(session: Session) -> Cluster:
     return found
 
 
-def of_nodes(text: str, nodes: Set[str]) -> Cluster:
+def of_nodes(text: str, nodes: set[str]) -> Cluster:
     """What was edited, if it has these nodes. Raises ConfigError, CannotEdit."""
     found = read(text, f"{path()} as changed")
     if set(found.nodes) != nodes:
@@ -41,7 +40,7 @@ def of_nodes(text: str, nodes: Set[str]) -> Cluster:
     return found
 
 
-def of_holders(text: str, holders: Set[str]) -> Cluster:
+def of_holders(text: str, holders: set[str]) -> Cluster:
     """What was edited, if it has these vote holders. Raises ConfigError, CannotEdit."""
     found = read(text, f"{path()} as changed")
     if set(found.holders) != holders:
@@ -81,13 +80,13 @@ def examined(text: str, name: str) -> Reading:
     return examine(text, name=name, types=parameters(), fetch=lambda file: text_of(Path(named(DIRECTORY, file))))
 
 
-def brought(old: Cluster, new: Cluster) -> List[str]:
+def brought(old: Cluster, new: Cluster) -> list[str]:
     """Warnings that a change brings with it: of three votes two are left, for instance."""
     before, after = ([f"{one.severity}: {one.text}; {one.remedy}" for one in examined(cluster.source, "").problems
                       if one.severity == WARNING] for cluster in (old, new))
     return [one for one in after if one not in before]
 
 
-def removal_warnings(old: Cluster, new: Cluster) -> List[str]:
+def removal_warnings(old: Cluster, new: Cluster) -> list[str]:
     """As `brought`, but votes that tolerate no failure are named even if they tolerated none before."""
     return brought(old, new) + ([f"warning: {text}" for text in fragile(new)] if fragile(old) else [])

@@ -1,7 +1,6 @@
 """Which groups could not come to this host now? By what a node asks itself twice a minute, without a cluster."""
 import os
 from dataclasses import replace
-from typing import List
 
 from sundog.config.fields import FileName
 from sundog.config.model import Cluster, Resource
@@ -9,7 +8,7 @@ from sundog.kinds import CARRIED
 from sundog.solaris.host import Host
 
 
-def refused(cluster: Cluster, name: str, host: Host) -> List[str]:
+def refused(cluster: Cluster, name: str, host: Host) -> list[str]:
     """Those that this host, `name`, could not take, each with the reasons. Raises CommandFailed."""
     from sundog.resource.parts.instances import running
     from sundog.resource.parts.preflight import once, problems_of

@@ -1,6 +1,6 @@
 """What this host lacks to be a node of a configured cluster. Nothing is changed, no fence device asked."""
 import os
-from typing import List, Optional
+from typing import Optional
 
 from sundog.config.model import Cluster, DiskHolder, LanLink, PassiveHolder, SerialLink, WitnessHolder
 from sundog.config.sections.paths import Link, address_on
@@ -9,7 +9,7 @@ PARTITION = "check the disk's path with 'format', and run this as root"
 PORT = "'ls -lL /dev/cua /dev/term' shows the ports and whose they are; run this as root"
 
 
-def objections(cluster: Cluster) -> List[str]:
+def objections(cluster: Cluster) -> list[str]:
     """What this host lacks to be a node of `cluster`."""
     from sundog.errors import ConfigProblem
     from sundog.link.key import load_key, must_be_ours
@@ -33,7 +33,7 @@ def objections(cluster: Cluster) -> List[str]:
     return found + fence_objections(cluster, name) + message_objections(cluster)
 
 
-def message_objections(cluster: Cluster) -> List[str]:
+def message_objections(cluster: Cluster) -> list[str]:
     """What alerts and cluster links need on every host: their packages, passwords and keys."""
     from sundog import alert
     from sundog.errors import ConfigProblem
@@ -48,11 +48,11 @@ def message_objections(cluster: Cluster) -> List[str]:
     return found
 
 
-def type_objections(cluster: Cluster, name: str) -> List[str]:
+def type_objections(cluster: Cluster, name: str) -> list[str]:
     """What the resources that may come to this host need of it, as their types tell, and what their monitors need."""
     from sundog import monitor
     from sundog.resource import RESOURCES, hook
-    found: List[object] = []
+    found: list[object] = []
     for one in (one for group in cluster.groups.values() if name in group.nodes for one in group.resources):
         lacks = hook(one.type, "lacks")
         found += [*RESOURCES.lacking(one.type), *(lacks(one.params, cluster.files) if lacks is not None else ())]
@@ -62,7 +62,7 @@ def type_objections(cluster: Cluster, name: str) -> List[str]:
     return list(dict.fromkeys(map(str, found)))
 
 
-def link_objections(cluster: Cluster, name: str, link: Link) -> List[str]:
+def link_objections(cluster: Cluster, name: str, link: Link) -> list[str]:
     """What this host lacks to be `name` on a link."""
     if isinstance(link, LanLink):
         address = address_on(cluster.nodes[name], link)
@@ -73,7 +73,7 @@ def link_objections(cluster: Cluster, name: str, link: Link) -> List[str]:
     return partition_objections(f"link {link.name}", beating.on(name)) if beating else []
 
 
-def device_objections(what: str, device: Optional[str], remedy: str) -> List[str]:
+def device_objections(what: str, device: Optional[str], remedy: str) -> list[str]:
     """None: there is nothing to look at."""
     if device is None or os.access(device, os.R_OK | os.W_OK):
         return []
@@ -81,7 +81,7 @@ def device_objections(what: str, device: Optional[str], remedy: str) -> List[str
     return [f"{what}: {device} {trouble}; {remedy}"]
 
 
-def partition_objections(what: str, device: str) -> List[str]:
+def partition_objections(what: str, device: str) -> list[str]:
     """Of a partition that votes or beats. No path: this host is no node, which is said already."""
     from sundog.link.partition import disklabel, label
     pool = "" if disklabel.seen(label.begins(device, disklabel.SIZE)) else label.pool_of_disk(device)
@@ -91,7 +91,7 @@ def partition_objections(what: str, device: str) -> List[str]:
     return device_objections(what, device or None, PARTITION)
 
 
-def address_objections(link: str, address: str) -> List[str]:
+def address_objections(link: str, address: str) -> list[str]:
     """An address that can be bound is this host's."""
     import socket
     with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM) as sock:
@@ -103,7 +103,7 @@ def address_objections(link: str, address: str) -> List[str]:
     return []
 
 
-def holder_objections(holder: PassiveHolder, node: str = "") -> List[str]:
+def holder_objections(holder: PassiveHolder, node: str = "") -> list[str]:
     """What this host, `node`, lacks to use a vote holder."""
     from sundog.errors import ConfigProblem
     if isinstance(holder, DiskHolder):
@@ -138,7 +138,7 @@ def unreached(what: str, address: str, port: int) -> str:
     return f"{what}: {address} port {port} takes no connection from here; does it run, and may this host reach it?"
 
 
-def fence_objections(cluster: Cluster, name: str) -> List[str]:
+def fence_objections(cluster: Cluster, name: str) -> list[str]:
     """What this host lacks to use the fence devices: password files, ipmitool, agents. No device is asked."""
     from sundog.fence.parts.device import FenceFailed
     from sundog.fence.parts.sequence import device_of
@@ -152,7 +152,7 @@ def fence_objections(cluster: Cluster, name: str) -> List[str]:
     return list(dict.fromkeys(found)) + controller_objections(cluster, name)
 
 
-def controller_objections(cluster: Cluster, name: str) -> List[str]:
+def controller_objections(cluster: Cluster, name: str) -> list[str]:
     """Has another node's fence the address of this host's own controller? A test of the devices does not find that out,
     as all hosts are on."""
     from ipaddress import ip_address

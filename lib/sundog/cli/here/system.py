@@ -6,7 +6,7 @@ import ctypes
 import glob
 import os
 import time
-from typing import Dict, Mapping
+from typing import Mapping
 
 from sundog.cli.here.outputs import LOOK_S, global_zone
 from sundog.resource import zpool
@@ -125,7 +125,7 @@ def dump(host: Host) -> str:
     return "nobody saves the dumps" if found.get("Savecore enabled") == "no" else ""
 
 
-def _dumpadm(host: Host) -> Dict[str, str]:
+def _dumpadm(host: Host) -> dict[str, str]:
     done = host.run([DUMPADM], timeout_s=LOOK_S)
     if not done.ok:
         raise CommandFailed(done)
@@ -151,7 +151,7 @@ def shared_spares(host: Host) -> str:
     done = host.run([zpools.ZPOOL, "status"], timeout_s=LOOK_S)
     if not done.ok:
         raise CommandFailed(done)
-    owners: Dict[str, str] = {}
+    owners: dict[str, str] = {}
     pool = ""
     within = False
     for line in done.out.splitlines():

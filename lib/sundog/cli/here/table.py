@@ -3,7 +3,7 @@
 None of it was tried on a real host yet: a row tells where one is not as the manuals and sources have it. What can only
 be seen by doing it is not here.
 """
-from typing import Any, Callable, Collection, Dict, List, NamedTuple, Tuple
+from typing import Any, Callable, Collection, NamedTuple
 
 from sundog.cli.here import outputs, system
 from sundog.errors import SundogError
@@ -25,7 +25,7 @@ class Row(NamedTuple):
     look: Callable[[Host], str]         # what is there in its place; "" where all is well
     remedy: str = TELL
     must: bool = True                   # without it this host can be no node, or not run such resources
-    types: Tuple[str, ...] = ()         # of resources that need it; none: every host does
+    types: tuple[str, ...] = ()         # of resources that need it; none: every host does
 
 
 class Found(NamedTuple):
@@ -42,7 +42,7 @@ class Found(NamedTuple):
             return f"{self.row.name}: not known: {self.seen}"
         return f"{self.row.name}: {self.seen}; Sundog was made for {self.row.made_for}; {self.row.remedy}"
 
-    def plain(self) -> Dict[str, Any]:
+    def plain(self) -> dict[str, Any]:
         """For --json."""
         return {"name": self.row.name, "state": self.state, "seen": self.seen, "made_for": self.row.made_for,
                 "how": self.row.how, "remedy": self.row.remedy, "must": self.row.must, "types": list(self.row.types)}
@@ -52,7 +52,7 @@ IP, POOL, ZONE = (RESOURCES.having(thing) for thing in ("address", "pool", "zone
 
 SYSTEM = Row("system", "SunOS 5.11: Solaris 11.4 and illumos", "uname -sr", system.system,
              "a configuration can be checked here, and no cluster run")
-TABLE: Tuple[Row, ...] = (
+TABLE: tuple[Row, ...] = (
     Row("release", "Solaris 11.4, OmniOS and OpenIndiana", "uname -v", system.version,
         "try all that your groups do before you rely on it", must=False),
     Row("processor", "x86, whose sources tell how a host ends", "uname -p", system.processor,
@@ -151,7 +151,7 @@ TABLE: Tuple[Row, ...] = (
 )
 
 
-def looked_at(host: Host, types: Collection[str]) -> List[Found]:
+def looked_at(host: Host, types: Collection[str]) -> list[Found]:
     """Each row that matters to a node with such resources. On another system none but the first does."""
     first = one(host, SYSTEM)
     if first.state != AS_ASSUMED:

@@ -1,6 +1,6 @@
 """What `sundog backup` and `sundog restore` share."""
 import os
-from typing import Any, Dict, List
+from typing import Any
 
 import click
 
@@ -20,7 +20,7 @@ def require_root(command: str) -> None:
         raise Failed(f"only root may run 'sundog {command}', because a backup holds the cluster key", "run it as root")
 
 
-def describe(summary: Dict[str, Any]) -> List[str]:
+def describe(summary: dict[str, Any]) -> list[str]:
     """Lines that say what a backup holds, and what it does not."""
     lines = [f"  {_LABELS[kind]}: {', '.join(names)}" for kind, names in summary["contents"].items() if names]
     lines += [f"not included: {what}: {why}" for what, why in summary["omitted"].items()]

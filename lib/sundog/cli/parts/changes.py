@@ -2,7 +2,7 @@
 import sys
 import time
 from dataclasses import replace
-from typing import Any, Callable, Dict, List, Mapping, Optional, Tuple
+from typing import Any, Callable, Mapping, Optional
 
 import click
 
@@ -26,7 +26,7 @@ _CHECKED_WITHIN_S = 120.0
 #: The coordinator limits each step of a change itself, by the timeouts of the resources, which may be many hours.
 _APPLIED_WITHIN_S = 7 * 86400.0
 
-Plain = Dict[str, Any]
+Plain = dict[str, Any]
 
 
 def checking(handler: Callable[..., Any]) -> Callable[..., Any]:
@@ -39,7 +39,7 @@ def confirming(handler: Callable[..., Any]) -> Callable[..., Any]:
                         help="Do not ask; interrupt the groups that need it, and take nodes out.")(handler)
 
 
-def from_file(session: Session, file: str) -> Tuple[Cluster, Optional[int]]:
+def from_file(session: Session, file: str) -> tuple[Cluster, Optional[int]]:
     """The configuration, and the version that it was exported from. Raises ConfigError."""
     from sundog.resource import parameters
     reading = examine_file(file, parameters())
@@ -93,7 +93,7 @@ def _partial_restart(impact: Mapping[str, Any]) -> str:
     return "; ".join(f"{what} {', '.join(names)}" for what, names in parts.items() if names)
 
 
-def warnings(change: Mapping[str, Any]) -> List[str]:
+def warnings(change: Mapping[str, Any]) -> list[str]:
     return [f"{node}: warning: {text}" for node, verdict in change["hosts"].items() for text in verdict["warnings"]]
 
 

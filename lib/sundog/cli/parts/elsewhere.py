@@ -1,13 +1,13 @@
 """Asks other hosts directly, for root on a host whose coordinator is down or out of the cluster."""
 import os
-from typing import Any, Dict, Mapping, Optional
+from typing import Any, Mapping, Optional
 
 from sundog.control.client import CLUSTER, CONTROL
 from sundog.errors import SundogError
 
 WITHIN_S = 3.0
 
-Answer = Dict[str, Any]
+Answer = dict[str, Any]
 
 
 def possible(control: str) -> bool:
@@ -38,7 +38,7 @@ def is_inside(status: Mapping[str, Any]) -> bool:
     return bool(status.get("leader")) and status["nodes"].get(status["node"], {}).get("state") != "out"
 
 
-def all_hosts(control: str, request: Mapping[str, Any]) -> Dict[str, Answer]:
+def all_hosts(control: str, request: Mapping[str, Any]) -> dict[str, Answer]:
     """The answers of the other nodes; none where they cannot be asked."""
     if not possible(control):
         return {}

@@ -1,7 +1,7 @@
 """The steps and the texts of `sundog quorum force`."""
 import sys
 import time
-from typing import Any, Dict, List, Optional
+from typing import Any, Optional
 
 import click
 
@@ -9,7 +9,7 @@ from sundog.cli.parts import show
 from sundog.cli.parts.session import Failed, Session, TimedOut
 from sundog.control.asker import asker
 
-Plan = Dict[str, Any]
+Plan = dict[str, Any]
 
 _LOOK_S = 0.2
 _ELECTION_S = 30.0                      # beside the cluster's timeouts
@@ -19,7 +19,7 @@ _OUTCOMES = {
     "manual": "may wait for 'sundog group online'"}
 
 
-def ask(session: Session, dry_run: bool, lost: Optional[List[str]] = None) -> Plan:
+def ask(session: Session, dry_run: bool, lost: Optional[list[str]] = None) -> Plan:
     """Ask until the survivors have listened for long enough. `lost`: the nodes that the operator has confirmed."""
     while True:
         answer = session.control.ask(op="quorum-force", dry_run=dry_run, lost=lost, by=asker())
@@ -69,7 +69,7 @@ def described(plan: Plan) -> str:
     return "\n".join([*lines, *(f"risk: {risk}" for risk in risks(plan))])
 
 
-def risks(plan: Plan) -> List[str]:
+def risks(plan: Plan) -> list[str]:
     lost = ", ".join(plan["lost_nodes"])
     found = []
     if lost:

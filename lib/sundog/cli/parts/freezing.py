@@ -1,5 +1,5 @@
 """What `sundog monitor` and `sundog resource` share: names with or without their group, and suspending one of them."""
-from typing import Any, Callable, Sequence, Tuple
+from typing import Any, Callable, Sequence
 
 import click
 
@@ -9,7 +9,7 @@ from sundog.config.fields import quoted
 from sundog.control.asker import asker
 from sundog.errors import ConfigProblem
 
-Part = Tuple[str, str]                  # group and name; a host's own monitor has no group
+Part = tuple[str, str]                  # group and name; a host's own monitor has no group
 
 
 def label(group: str, name: str) -> str:

@@ -3,7 +3,7 @@ import json
 import os
 import re
 import stat
-from typing import Callable, Iterable, List, Match, Pattern, Sequence, Tuple, Union
+from typing import Callable, Iterable, Match, Pattern, Sequence, Union
 
 REMOVED = "(removed)"
 #: Shorter ones are found in any text.
@@ -17,7 +17,7 @@ _BLANK = r"(?:\\?[ \t])"
 #: A variable, the output of a command, or a path is none.
 _VALUE = (r"(?!\\?['\"]?(?:[$`/<@{\[]|file:|env:|\(removed\)))"
           r"(?:\\?\"[^\"\n]*\"|\\?'[^'\n]*'|(?:\\[;&,}'\"]|[^\s'\",;}&])+)")
-_PATTERNS: Tuple[Tuple[Pattern[str], Union[str, Callable[[Match[str]], str]]], ...] = (
+_PATTERNS: tuple[tuple[Pattern[str], Union[str, Callable[[Match[str]], str]]], ...] = (
     (re.compile(r"-----BEGIN ([A-Z ]*PRIVATE KEY)-----.*?(?:-----END \1-----|\Z)", re.DOTALL), REMOVED),
     (re.compile(r"(://[^\s/:@'\"]*:)[^\s/@]+@"), rf"\1{REMOVED}@"),
     (re.compile(rf"(\bauthorization\\?['\"]?\s*[:=](?:\\?\s)*\\?['\"]?)(?:(?:basic|bearer|digest){_BLANK}+)?"
@@ -41,7 +41,7 @@ def without(text: str, secrets: Sequence[str] = ()) -> str:
     return text
 
 
-def secrets_in(paths: Iterable[str]) -> List[str]:
+def secrets_in(paths: Iterable[str]) -> list[str]:
     """What private files have in their first line, where keys and passwords are read from."""
     found = []
     for path in paths:
@@ -59,12 +59,12 @@ def secrets_in(paths: Iterable[str]) -> List[str]:
     return found
 
 
-def named_files(source: str) -> List[str]:
+def named_files(source: str) -> list[str]:
     """Paths that a configuration names: files with passwords are among them."""
     return re.findall(r"[:\[,]\s*['\"]?(/[^\s'\",}\]]+)", source)
 
 
-def secrets_of_alerts(source: str) -> List[str]:
+def secrets_of_alerts(source: str) -> list[str]:
     """What follows the server in the URLs of a configuration's alerts: to a chat server that is the password.
 
     The text is searched, as it may not parse.

@@ -2,7 +2,7 @@
 import os
 import time
 from dataclasses import replace
-from typing import Any, Dict, Iterator, List, Mapping, Sequence, Tuple
+from typing import Any, Iterator, Mapping, Sequence
 
 import click
 
@@ -53,10 +53,10 @@ def report_skipped(skipped: list[str]) -> None:
 def _following(session: Session, choice: Choice, answer: Mapping[str, Any]) -> Iterator[Entry]:
     """Each host is followed by its cursor, or by time if it runs an earlier version or has not answered yet."""
     oldest = answer["entries"][0]["time"] if answer["entries"] else ""
-    after: Dict[str, str] = dict.fromkeys(answer["hosts"], oldest)
-    cursors: Dict[str, str] = {}
+    after: dict[str, str] = dict.fromkeys(answer["hosts"], oldest)
+    cursors: dict[str, str] = {}
     # Hosts that are followed by time repeat entries, and so do the last words of a host.
-    seen: Dict[Tuple[str, ...], None] = {}
+    seen: dict[tuple[str, ...], None] = {}
     while True:
         for entry in answer["entries"]:
             after[entry["host"]] = max(after.get(entry["host"], ""), entry["time"])
@@ -74,7 +74,7 @@ def _following(session: Session, choice: Choice, answer: Mapping[str, Any]) -> I
         yield from [entry for entry in answer["entries"] if entries.identity(entry) not in seen]
 
 
-def of_files(paths: Sequence[str], lines: int, choice: Choice) -> List[Entry]:
+def of_files(paths: Sequence[str], lines: int, choice: Choice) -> list[Entry]:
     """The last entries of journal files, which are read line by line. Raises NoJournal."""
     damages = {path: Damage() for path in paths}
     found = choice.last_merged((entries.each(path, damage) for path, damage in damages.items()), lines)
@@ -84,7 +84,7 @@ def of_files(paths: Sequence[str], lines: int, choice: Choice) -> List[Entry]:
     return found
 
 
-def _without_coordinator(session: Session, lines: int, choice: Choice, error: NoDaemon) -> Dict[str, Any]:
+def _without_coordinator(session: Session, lines: int, choice: Choice, error: NoDaemon) -> dict[str, Any]:
     answers = elsewhere.all_hosts(session.path, {**choice.request(lines), "here": True})
     name = os.uname().nodename.split(".")[0]
     try:

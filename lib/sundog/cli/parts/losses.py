@@ -1,6 +1,6 @@
 """The request behind `sundog group online --accept-loss`, and what is printed about it."""
 from datetime import datetime, timezone
-from typing import Any, List, Mapping, NamedTuple
+from typing import Any, Mapping, NamedTuple
 
 from sundog.cli.parts import show
 from sundog.cli.parts.session import Session
@@ -14,7 +14,7 @@ ANSWER_S = 180.0
 class Loss(NamedTuple):
     """`stale` has the pools that `node` sees only stale devices of; empty if there is no loss to accept."""
     node: str
-    stale: List[Mapping[str, Any]]
+    stale: list[Mapping[str, Any]]
 
 
 def accept(session: Session, group: str, node: str, dry_run: bool) -> Loss:
@@ -23,7 +23,7 @@ def accept(session: Session, group: str, node: str, dry_run: bool) -> Loss:
     return Loss(answer["node"] or "", answer["stale"])
 
 
-def describe(group: str, loss: Loss, dry_run: bool) -> List[str]:
+def describe(group: str, loss: Loss, dry_run: bool) -> list[str]:
     starts, is_lost = ("would start", "would be given up") if dry_run else ("starts", "is given up")
     return [f"{group} {starts} on {loss.node} with pool {one['pool']} on stale {', '.join(one['devices'])}, "
             f"last written {one['last_written']} ({_age(one['last_written'])} ago); newer data {is_lost}"

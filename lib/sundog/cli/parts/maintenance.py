@@ -1,6 +1,6 @@
 """What `suspend`, `resume`, `node drain` and their kin have in common: the options, and the wait."""
 import time
-from typing import Any, Callable, Dict, Iterable, List, Mapping, NamedTuple, Optional, Set
+from typing import Any, Callable, Iterable, Mapping, NamedTuple, Optional
 
 import click
 
@@ -149,7 +149,7 @@ def is_at(group: Mapping[str, Any], node: str) -> bool:
     return group.get("owner") == node and group["state"] != "offline"
 
 
-def moving(status: Mapping[str, Any], node: str, there: Set[str]) -> Dict[str, Left]:
+def moving(status: Mapping[str, Any], node: str, there: set[str]) -> dict[str, Left]:
     """The groups that are on the node, or were `there` and are not online yet elsewhere."""
     return {name: Left(group["state"], str(group.get("why") or ""), is_in_use(group))
             for name, group in status["groups"].items()
@@ -157,7 +157,7 @@ def moving(status: Mapping[str, Any], node: str, there: Set[str]) -> Dict[str, L
                                       and group.get("wanted", "online") == "online")}
 
 
-def staying(session: Session, node: str, left: Mapping[str, Left]) -> List[str]:
+def staying(session: Session, node: str, left: Mapping[str, Left]) -> list[str]:
     """Why each of them stays; none while one may go yet."""
     stays = []
     status = session.control.status()

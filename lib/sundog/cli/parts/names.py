@@ -1,6 +1,6 @@
 """Names for the shell's completion, as the coordinator of this host knows them; and what a file's name stands for."""
 import os
-from typing import Any, Iterable, List, Mapping, Optional
+from typing import Any, Iterable, Mapping, Optional
 
 import click
 
@@ -11,24 +11,24 @@ from sundog.errors import SundogError
 WITHIN_S = 1.0
 
 
-def groups(context: click.Context, parameter: click.Parameter, begun: str) -> List[str]:
+def groups(context: click.Context, parameter: click.Parameter, begun: str) -> list[str]:
     return _beginning(_status(context).get("groups", ()), begun)
 
 
-def nodes(context: click.Context, parameter: click.Parameter, begun: str) -> List[str]:
+def nodes(context: click.Context, parameter: click.Parameter, begun: str) -> list[str]:
     return _beginning(_status(context).get("nodes", ()), begun)
 
 
-def resources(context: click.Context, parameter: click.Parameter, begun: str) -> List[str]:
+def resources(context: click.Context, parameter: click.Parameter, begun: str) -> list[str]:
     return _beginning(_of_groups(_status(context), "resources"), begun)
 
 
-def monitors(context: click.Context, parameter: click.Parameter, begun: str) -> List[str]:
+def monitors(context: click.Context, parameter: click.Parameter, begun: str) -> list[str]:
     status = _status(context)
     return _beginning([*_of_groups(status, "monitors"), *status.get("monitors", ())], begun)
 
 
-def files(context: click.Context, parameter: click.Parameter, begun: str) -> List[Any]:
+def files(context: click.Context, parameter: click.Parameter, begun: str) -> list[Any]:
     return click.Path().shell_complete(context, parameter, begun)
 
 
@@ -37,7 +37,7 @@ def exported_file(context: click.Context, parameter: click.Parameter, path: Opti
     return os.path.join(path, "cluster.yaml") if path and os.path.isdir(path) else path
 
 
-def _of_groups(status: Mapping[str, Any], kind: str) -> List[str]:
+def _of_groups(status: Mapping[str, Any], kind: str) -> list[str]:
     return [f"{name}.{one}" for name, group in status.get("groups", {}).items() for one in group.get(kind, ())]
 
 
@@ -48,5 +48,5 @@ def _status(context: click.Context) -> Mapping[str, Any]:
         return {}
 
 
-def _beginning(known: Iterable[str], begun: str) -> List[str]:
+def _beginning(known: Iterable[str], begun: str) -> list[str]:
     return [name for name in known if name.startswith(begun)]

@@ -3,7 +3,7 @@
 The coordinator says what is wrong. Only for one of an earlier version, which has no `problems`, does `wrong` find out.
 """
 from datetime import datetime, timezone
-from typing import Any, Collection, Dict, Iterable, List, Mapping, Sequence, Tuple
+from typing import Any, Collection, Iterable, Mapping, Sequence
 
 from sundog.cli.parts import problems, show
 from sundog.cli.parts.colour import coloured
@@ -54,7 +54,7 @@ def overview(status: Status, alone: Alone, on: Page, every: bool = False, remote
     return "\n".join([*lines, "", *table, *end])
 
 
-def verdict(status: Status, on: Page, every: bool) -> List[str]:
+def verdict(status: Status, on: Page, every: bool) -> list[str]:
     """The health, and the problems that no other section has."""
     health = status["health"]
     moving = {name for name, group in status["groups"].items() if show.under_way(name, group)}
@@ -68,27 +68,27 @@ def verdict(status: Status, on: Page, every: bool) -> List[str]:
             *section("WRONG", [*known, *stale], on, "red"), *section("UNKNOWN", unknown, on, "yellow")]
 
 
-def section(head: str, said: Sequence[str], on: Page, colour: str) -> List[str]:
+def section(head: str, said: Sequence[str], on: Page, colour: str) -> list[str]:
     """Nothing where there is nothing to say."""
     lines = [line for text in said for line in show.wrapped(f"  {printable(local(text))}", on.width, "    ")]
     return ["", coloured(local(head), f"bold {colour}") if on.width else local(head), *lines] if lines else []
 
 
-def maintenance(status: Status) -> List[str]:
+def maintenance(status: Status) -> list[str]:
     """What is drained or suspended: why, by whom, until when."""
     return [f"{one['what']} is {one['done']} {'until ' + when(one['until']) if one['until'] else 'until it is resumed'}"
             f", since {when(one['since'])}: {one['reason']} ({one['by']})" for one in status.get("maintenance") or ()]
 
 
-def detached(status: Status) -> List[str]:
+def detached(status: Status) -> list[str]:
     return [f"{name} runs its groups without a coordinator, and nothing watches or moves them: 'svcadm enable -r "
             f"sundog' there; if it is off, 'sundog fence confirm {name}'"
             for name, node in status["nodes"].items() if node.get("detached")]
 
 
-def versions(status: Status) -> List[str]:
+def versions(status: Status) -> list[str]:
     """Each host's Sundog, in one line."""
-    hosts: Dict[str, List[str]] = {}
+    hosts: dict[str, list[str]] = {}
     for name, node in status["nodes"].items():
         if "version" in node:
             hosts.setdefault(node["version"] or "unknown", []).append(name)
@@ -101,7 +101,7 @@ def when(seconds: float) -> str:
     return show.clock(datetime.fromtimestamp(seconds, timezone.utc).isoformat())
 
 
-def nodes(status: Status, on: Page) -> List[show.Row]:
+def nodes(status: Status, on: Page) -> list[show.Row]:
     """Where many links would leave the groups no room, those that are up are counted."""
     rows = show.node_rows(status)
     if on.width and any(len(row[3]) > on.width // 3 for row in rows):
@@ -116,7 +116,7 @@ def links(states: Mapping[str, str]) -> str:
                      + ([f"{up} up"] if up else [])) or "-"
 
 
-def groups(status: Status, troubled: Collection[str], on: Page, room: int) -> List[str]:
+def groups(status: Status, troubled: Collection[str], on: Page, room: int) -> list[str]:
     """The table of groups. Where more than `room` lines are needed, those that are well are counted (0: no bound)."""
     shown = status["groups"]
     if room and len(shown) > room:
@@ -133,7 +133,7 @@ def at_rest(group: Mapping[str, Any]) -> bool:
     return bool(group["state"] == "online" and not group.get("doing"))
 
 
-def wrong(status: Status, troubles: Mapping[str, str], alone: Alone) -> List[str]:
+def wrong(status: Status, troubles: Mapping[str, str], alone: Alone) -> list[str]:
     """What an operator should see to, the worst first."""
     of_groups = status["groups"].items()
     outside = status["nodes"].get(status["node"], {}).get("state") == "out"
@@ -154,22 +154,22 @@ def wrong(status: Status, troubles: Mapping[str, str], alone: Alone) -> List[str
             *fence_troubles(status), *dropped(status), *never_good(status)]
 
 
-def strays(status: Status, troubles: Mapping[str, str]) -> List[str]:
+def strays(status: Status, troubles: Mapping[str, str]) -> list[str]:
     """Resources that are active without a permit, unless the group's own line has said so."""
     return [f"{name}: {one['text']}; it starts on no other node meanwhile" for name, group in status["groups"].items()
             for one in group.get("strays") or () if one["text"] not in troubles.get(name, "")]
 
 
-def layout_failures(answer: Mapping[str, Any]) -> List[str]:
+def layout_failures(answer: Mapping[str, Any]) -> list[str]:
     """From a status or the answer to an apply. Groups that fail on a node for the same cause share a line."""
-    groups: Dict[Tuple[str, str], List[str]] = {}
+    groups: dict[tuple[str, str], list[str]] = {}
     for one in answer.get("layout_failures") or ():
         groups.setdefault((one["node"], one["cause"]), []).extend([one["group"]] if one["group"] else [])
     return [f"{node} cannot set up the SMF instances of {named(names)}: {printable(cause)}" if names
             else f"{node} cannot take the configuration: {printable(cause)}" for (node, cause), names in groups.items()]
 
 
-def never_good(status: Status) -> List[str]:
+def never_good(status: Status) -> list[str]:
     """Of this host's groups: only the owner has the findings."""
     frozen = {one["what"] for one in status.get("maintenance") or ()}
     lines = (show.never_good(name, monitor, status["node"], one) for name, group in status["groups"].items()
@@ -178,14 +178,14 @@ def never_good(status: Status) -> List[str]:
     return [line for line in lines if line]
 
 
-def not_emptied(status: Status) -> List[str]:
+def not_emptied(status: Status) -> list[str]:
     """An operator who reads only "drained" reboots the host under its groups."""
     drained = {one["what"] for one in status.get("maintenance") or () if one["done"] == "drained"}
     return together((name, f"still on {group['owner']}, which is drained") for name, group in status["groups"].items()
                     if group["state"] == "online" and f"node {group['owner']}" in drained)
 
 
-def set_aside(status: Status) -> List[str]:
+def set_aside(status: Status) -> list[str]:
     """The maintenance that keeps groups from moving."""
     kinds = ("the cluster", "group ", "node ")
     return maintenance({"maintenance": [one for one in status.get("maintenance") or ()
@@ -212,9 +212,9 @@ def trouble(group: Mapping[str, Any]) -> str:
     return ", ".join(said) or (show.reason(group) if group.get("ill") else "")
 
 
-def together(said: Iterable[Tuple[str, str]]) -> List[str]:
+def together(said: Iterable[tuple[str, str]]) -> list[str]:
     """"web, db: offline": names of which the same is said share a line; nothing is said of those with no text."""
-    names: Dict[str, List[str]] = {}
+    names: dict[str, list[str]] = {}
     for name, text in said:
         if text:
             names.setdefault(text, []).append(name)
@@ -227,14 +227,14 @@ def named(names: Sequence[str]) -> str:
     return f"{', '.join(names[:MOST_NAMES - 1])} and {len(names) - MOST_NAMES + 1} more"
 
 
-def failures(status: Status) -> List[str]:
+def failures(status: Status) -> list[str]:
     return [f"{name} failed on {failure['node']}"
             + (f" {failure['count']} times" if failure.get("count", 1) > 1 else "")
             + f": {printable(failure.get('reason') or 'no reason given')}; 'sundog group clear {name}' forgets it"
             for name, group in status["groups"].items() for failure in group.get("failures") or ()]
 
 
-def warnings(status: Status) -> List[str]:
+def warnings(status: Status) -> list[str]:
     """What serves, and an operator should know of all the same; and whether anybody looks."""
     lines = [f"{name}: {looked_at}: {printable(one['warning'])}" for name, group in status["groups"].items()
              for looked_at, one in {**(group.get("watch") or {}), **(group.get("monitors") or {})}.items()
@@ -247,19 +247,19 @@ def warnings(status: Status) -> List[str]:
     return lines + [f"what runs on {status['node']} is not looked at: {said}" for said in sorted(unseen)]
 
 
-def untrusted_probes(status: Status) -> List[str]:
+def untrusted_probes(status: Status) -> list[str]:
     return [f"{name}: {resource}: its probe says yes where it is stopped, so a second copy would go unnoticed"
             for name, group in status["groups"].items() for resource in group.get("untrusted_probes") or ()]
 
 
-def arbiter(status: Status) -> List[str]:
+def arbiter(status: Status) -> list[str]:
     """How the ping arbiter's targets look from here."""
     targets = (status.get("arbiter") or {}).get("targets") or {}
     said = ", ".join(f"{name} {'answers' if one['answers'] else 'is silent'}" for name, one in targets.items())
     return [f"arbiter: {said}; {status['arbiter']['threshold']} must answer"] if targets else []
 
 
-def sick(status: Status) -> List[str]:
+def sick(status: Status) -> list[str]:
     """What the probes of this host have found, and the state of its watchdog if that is bad."""
     host = dict(status.get("host") or {})
     failfast = host.pop("failfast", None) or {}
@@ -271,12 +271,12 @@ def sick(status: Status) -> List[str]:
     return lines
 
 
-def fence_troubles(status: Status) -> List[str]:
+def fence_troubles(status: Status) -> list[str]:
     return [f"fence device {level['device']} of {node} does not work: {printable(level['error'])}"
             for node, levels in (status.get("fence") or {}).items() for level in levels if level["error"]]
 
 
-def dropped(status: Status) -> List[str]:
+def dropped(status: Status) -> list[str]:
     counts = (status.get("counters") or {}).get("dropped") or {}
     said = (("key", "with a wrong key (another cluster on this network, or another key file)"),
             ("garbage", "that were garbage"))

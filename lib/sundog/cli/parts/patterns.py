@@ -1,6 +1,6 @@
 """Groups by their names and by shell patterns."""
 from fnmatch import fnmatchcase
-from typing import Collection, List, Sequence
+from typing import Collection, Sequence
 
 from sundog.cli.parts.session import Failed
 
@@ -9,9 +9,9 @@ def is_pattern(word: str) -> bool:
     return any(sign in word for sign in "*?[")
 
 
-def matching(words: Sequence[str], groups: Collection[str], nodes: Collection[str] = ()) -> List[str]:
+def matching(words: Sequence[str], groups: Collection[str], nodes: Collection[str] = ()) -> list[str]:
     """Each group once, in the order of the words. Raises Failed for a word that matches none."""
-    found: List[str] = []
+    found: list[str] = []
     for word in words:
         names = [name for name in groups if fnmatchcase(name, word)]
         if not names and word in nodes:

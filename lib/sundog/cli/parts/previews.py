@@ -1,6 +1,6 @@
 """What `--dry-run` of a group's move, start or stop, or of a drain, prints; and what is warned of before them."""
 from contextlib import suppress
-from typing import Any, Collection, Dict, Iterator, List, Mapping, Optional, Sequence, Set
+from typing import Any, Collection, Iterator, Mapping, Optional, Sequence
 
 import click
 
@@ -42,14 +42,14 @@ def _show(session: Session, found: Sequence[Mapping[str, Any]]) -> None:
         raise click.exceptions.Exit(FAILED)
 
 
-def _stopped(found: Sequence[Mapping[str, Any]]) -> Set[str]:
+def _stopped(found: Sequence[Mapping[str, Any]]) -> set[str]:
     return {one["group"] for first in found for one in (first, *first["others"])
             if not one["refusal"] and one["from"] != one["to"]}
 
 
-def never_good(session: Session, status: Mapping[str, Any]) -> Dict[str, List[str]]:
+def never_good(session: Session, status: Mapping[str, Any]) -> dict[str, list[str]]:
     """By group, a line for each monitor that counts only from its next start. The groups' hosts are asked."""
-    found: Dict[str, List[str]] = {}
+    found: dict[str, list[str]] = {}
     if any(group["state"] == "online" and group.get("monitors") for group in status["groups"].values()):
         with suppress(SundogError):
             for one in Control(session.path, _WARNING_S).ask(op="monitors")["monitors"]:
@@ -61,7 +61,7 @@ def never_good(session: Session, status: Mapping[str, Any]) -> Dict[str, List[st
 
 def warn(session: Session, groups: Collection[str], request: str = "", node: str = "") -> None:
     """Of such monitors, before the groups stop. With a `request`, also of groups that would stop with them."""
-    found: Dict[str, List[str]] = {}
+    found: dict[str, list[str]] = {}
     stopped = set(groups)
     with suppress(SundogError):         # the request itself tells what is wrong with the coordinator
         control = Control(session.path, _WARNING_S)

@@ -1,6 +1,6 @@
 """The coordinator's problems as lines of text, for `sundog status` and `sundog health`. It judges nothing."""
 from itertools import groupby
-from typing import Any, Callable, Iterable, List, Mapping
+from typing import Any, Callable, Iterable, Mapping
 
 from sundog.cli.parts import show
 from sundog.health.problem import listed
@@ -18,7 +18,7 @@ def describe(problem: Problem) -> str:
     return f"{message} ({local(show.age(problem['since_s']))}); {remedy}"
 
 
-def lines(problems: Iterable[Problem], every: bool, prefix: Callable[[Problem], str] = lambda problem: "") -> List[str]:
+def lines(problems: Iterable[Problem], every: bool, prefix: Callable[[Problem], str] = lambda problem: "") -> list[str]:
     """Return a line for each problem. They come worst first, so those of one code are adjacent."""
     found = []
     for _, run in groupby(problems, key=lambda problem: problem["code"]):

@@ -1,5 +1,5 @@
 """The table of resources, and the operations on resources that a coordinator of an earlier version lacks."""
-from typing import Any, Dict, Mapping, Sequence
+from typing import Any, Mapping, Sequence
 
 from sundog.cli.parts import show
 from sundog.cli.parts.causes import is_older
@@ -9,7 +9,7 @@ from sundog.control.client import ANSWER_S, Refused
 HEAD = ("RESOURCE", "TYPE", "STATE", "NODE", "HEALTH")
 
 
-def ask(session: Session, instead: str, wait_s: float = 0, **request: Any) -> Dict[str, Any]:
+def ask(session: Session, instead: str, wait_s: float = 0, **request: Any) -> dict[str, Any]:
     """`instead`: a command that works with an earlier version. `wait_s`: how long the operation itself waits."""
     try:
         return session.ask(wait_s + ANSWER_S, **request, **({"wait_s": wait_s} if wait_s else {}))
@@ -20,7 +20,7 @@ def ask(session: Session, instead: str, wait_s: float = 0, **request: Any) -> Di
                      f"upgrade this host, or run '{instead}'") from refused
 
 
-def listed(session: Session, groups: Sequence[str]) -> Dict[str, Any]:
+def listed(session: Session, groups: Sequence[str]) -> dict[str, Any]:
     """The resources of these groups, or of all if none is named."""
     answer = ask(session, "sundog status", op="resources", group=groups[0] if len(groups) == 1 else "")
     wanted = set(groups)

@@ -1,6 +1,6 @@
 """What every subcommand has: the way to the daemon, the form of the answer, and what the exit statuses mean."""
 from contextlib import contextmanager
-from typing import Any, Callable, ClassVar, Dict, Iterator, TypeVar
+from typing import Any, Callable, ClassVar, Iterator, TypeVar
 
 import click
 
@@ -37,14 +37,14 @@ class Session:
     def __init__(self, path: str = CONTROL, json: bool = False) -> None:
         self.path = path
         self.json = json
-        self.facts: Dict[str, Any] = {}                     # what --json tells of an error besides its text
+        self.facts: dict[str, Any] = {}                     # what --json tells of an error besides its text
         self._progress = Progress()
 
     @property
     def control(self) -> Control:
         return Control(self.path, waits=self._waits)
 
-    def ask(self, within_s: float, **request: Any) -> Dict[str, Any]:
+    def ask(self, within_s: float, **request: Any) -> dict[str, Any]:
         """An operation that may take longer than most."""
         control = self.control
         control.answer_s = within_s

@@ -3,7 +3,7 @@ import re
 import sys
 from datetime import date, datetime
 from functools import lru_cache
-from typing import Any, Dict, Iterator, List, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.cli.parts.colour import coloured
 from sundog.language import local
@@ -71,7 +71,7 @@ def plain(head: Row, rows: Sequence[Row]) -> str:
     return "\n".join("  ".join(map(str.ljust, row, widths)).rstrip() for row in (head, *rows))
 
 
-def widths_of(head: Row, rows: Sequence[Row]) -> List[int]:
+def widths_of(head: Row, rows: Sequence[Row]) -> list[int]:
     return [max(map(len, column)) for column in zip(head, *rows)]
 
 
@@ -97,7 +97,7 @@ def shortened(text: str, room: int) -> str:
     return shorten(text, room, "…")
 
 
-def wrapped(text: str, width: int, indent: str = "") -> List[str]:
+def wrapped(text: str, width: int, indent: str = "") -> list[str]:
     """At least one line; a width of 0 has room for all."""
     if not width:
         return [text]
@@ -131,18 +131,18 @@ def clock(instant: Optional[str]) -> str:
     return time.isoformat("seconds") if day == date.today() else f"{day} {time.isoformat('minutes')}"
 
 
-def groups_by_owner(status: Mapping[str, Any]) -> Dict[Optional[str], List[str]]:
-    held: Dict[Optional[str], List[str]] = {}
+def groups_by_owner(status: Mapping[str, Any]) -> dict[Optional[str], list[str]]:
+    held: dict[Optional[str], list[str]] = {}
     for name, group in status["groups"].items():
         if group["state"] != "offline":
             held.setdefault(group.get("owner"), []).append(name)
     return held
 
 
-def node_rows(status: Mapping[str, Any]) -> List[Row]:
+def node_rows(status: Mapping[str, Any]) -> list[Row]:
     """NODE STATE FOR LINKS GROUPS"""
     held = groups_by_owner(status)
-    rows: List[Row] = []
+    rows: list[Row] = []
     for name, node in status["nodes"].items():
         links = ", ".join(f"{link} {state}" for link, state in node.get("links", {}).items()) or "-"
         groups = " ".join(node.get("groups", held.get(name, ()))) or "-"
@@ -155,9 +155,9 @@ NODE_HEAD = ("NODE", "STATE", "FOR", "LINKS", "GROUPS")
 GROUP_HEAD = ("GROUP", "STATE", "FOR", "NODE", "RESOURCES", "WHY")
 
 
-def group_rows(status: Mapping[str, Any], brief: bool = False) -> List[Row]:
+def group_rows(status: Mapping[str, Any], brief: bool = False) -> list[Row]:
     """`brief`: resources are only counted."""
-    rows: List[Row] = []
+    rows: list[Row] = []
     for name, group in status["groups"].items():
         owner = group.get("owner") if group["state"] != "offline" else None
         state = group["state"] if group.get("wanted") in (None, "online") or group["state"] != "offline" else "off"
@@ -182,7 +182,7 @@ def reason(group: Mapping[str, Any]) -> str:
 
 def resources(group: Mapping[str, Any], brief: bool = False) -> str:
     """"2/3": so many are online and well; and what is to say of the others, unless it is to be `brief`."""
-    states: Dict[str, str] = group.get("resources") or {}
+    states: dict[str, str] = group.get("resources") or {}
     if not states or group["state"] == "offline" and set(states.values()) <= {"offline", "disabled"}:
         return "-"
     if is_unconfirmed(group):
@@ -193,9 +193,9 @@ def resources(group: Mapping[str, Any], brief: bool = False) -> str:
     return f"{well} ({', '.join(said)})" if said else well
 
 
-def odd(group: Mapping[str, Any]) -> Dict[str, str]:
+def odd(group: Mapping[str, Any]) -> dict[str, str]:
     """What is to say of each resource that is not online, or does not serve."""
-    states: Dict[str, str] = group.get("resources") or {}
+    states: dict[str, str] = group.get("resources") or {}
     found = {name: f"{name} {state}" for name, state in states.items() if state != "online"}
     for name, one in (group.get("watch") or {}).items():
         if one["state"] == "bad" and states.get(name) == "online":
@@ -222,7 +222,7 @@ def never_good(group: str, monitor: str, node: str, row: Mapping[str, Any]) -> s
             if is_unverified(row) else "")
 
 
-def stale_pools(name: str, group: Mapping[str, Any]) -> List[str]:
+def stale_pools(name: str, group: Mapping[str, Any]) -> list[str]:
     """A line for each pool of the group that has a stale device."""
     rule = "the group starts only where a current one is visible"
     if group["state"] == "offline":

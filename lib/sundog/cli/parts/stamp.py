@@ -1,6 +1,6 @@
 """The comment by which an exported cluster.yaml names its version, so that applying it undoes no later change."""
 import re
-from typing import Optional, Tuple
+from typing import Optional
 
 _LINE = r"# sundog: based on configuration (\d{1,9}) of cluster (\S+)"
 
@@ -9,7 +9,7 @@ def line(version: int, cluster: str) -> str:
     return f"# sundog: based on configuration {version} of cluster {cluster}"
 
 
-def split(source: str, cluster: str) -> Tuple[str, Optional[int]]:
+def split(source: str, cluster: str) -> tuple[str, Optional[int]]:
     """The text without the comment, and the version that it names; None: there is none for this cluster."""
     whole = re.compile(rf"^{_LINE}[ \t]*\r?\n", re.MULTILINE)
     found = whole.search(source)

@@ -1,5 +1,5 @@
 """When has a group done what was asked of it? Pure: from what the status said before, and says now."""
-from typing import Any, List, Mapping, NamedTuple, Optional, Tuple
+from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.cli.parts import causes
 from sundog.cli.parts.causes import cause_of
@@ -99,7 +99,7 @@ def unfenced(aim: Aim, now: Entry) -> Optional[End]:
                causes.WAITS_FOR_FENCE)
 
 
-def essence(entry: Entry) -> Tuple[Any, ...]:
+def essence(entry: Entry) -> tuple[Any, ...]:
     """What a request may change, without ages and what is found out about single resources."""
     return tuple(entry.get(key) for key in ("state", "owner", "epoch", "wanted", "why", "since"))
 
@@ -129,7 +129,7 @@ def reached(aim: Aim, now: Entry) -> bool:
 
 def hopeless(explained: Mapping[str, Any]) -> Optional[End]:
     """A group that no node can take stays offline; the reasons, node by node."""
-    verdicts: List[Mapping[str, str]] = explained["candidates"]
+    verdicts: list[Mapping[str, str]] = explained["candidates"]
     if explained["state"] != "offline" or any(one["verdict"] in ("chosen", "fits") for one in verdicts):
         return None
     reasons = "; ".join(f"{one['node']}: {one['verdict']}" for one in verdicts)

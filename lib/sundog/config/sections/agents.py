@@ -2,7 +2,7 @@
 
 The tables are from the agents' sources (github.com/ClusterLabs/fence-agents, 4.17).
 """
-from typing import Any, Iterable, Mapping, NamedTuple, Tuple
+from typing import Any, Iterable, Mapping, NamedTuple
 
 from sundog.config.fields import AbsPath, Field, Word, strangers
 from sundog.config.problems import RISK, WARNING
@@ -79,9 +79,9 @@ class Trust(Word):
 class Agent(NamedTuple):
     """A ClusterLabs fence agent, by its standard input."""
     agent: str
-    options: Tuple[Tuple[str, str], ...] = ()
+    options: tuple[tuple[str, str], ...] = ()
     password_file: str = ""
-    secrets: Tuple[Tuple[str, str], ...] = ()       # option -> the file that has its value
+    secrets: tuple[tuple[str, str], ...] = ()       # option -> the file that has its value
     trust: str = ""
 
 

@@ -1,5 +1,5 @@
 """Alerts: who is told of incidents, and how. What each type has besides is in sundog/alert/."""
-from typing import Dict, Iterator, Mapping, Tuple
+from typing import Iterator, Mapping
 
 from sundog.config.fields import Duration, Name, Word, quoted
 from sundog.config.model import Alert
@@ -59,12 +59,12 @@ def newer_keys(alerts: Mapping[str, Alert]) -> Iterator[str]:
         yield from (f"alerts.{name}.when: {kind}" for kind in ("degraded", "unknown") if kind in alert.when)
 
 
-def build(given: Record) -> Dict[str, Alert]:
+def build(given: Record) -> dict[str, Alert]:
     return {name: _alert(name, params) for name, params in given.records()}
 
 
 def _alert(name: str, params: Record) -> Alert:
-    own: Dict[str, object] = {
+    own: dict[str, object] = {
         key: tuple(one.value for one in found.value) if isinstance(found.value, tuple) else found.value
         for key, found in params.items() if key != "type" and key not in KEYS}
     kind = str(params.value("type"))
@@ -72,5 +72,5 @@ def _alert(name: str, params: Record) -> Alert:
                  params.value("ping").seconds if "ping" in params else 0.0)
 
 
-def _words(params: Record, key: str) -> Tuple[str, ...]:
+def _words(params: Record, key: str) -> tuple[str, ...]:
     return tuple(str(one.value) for one in params.value(key, ()))

@@ -1,6 +1,6 @@
 """`quorum.arbiter`, its targets, and `on_double_owner`: their shapes, what must hold, and what they leave open."""
 import ipaddress
-from typing import Iterator, Optional, Tuple
+from typing import Iterator, Optional
 
 from sundog.config.fields import Address, Word
 from sundog.config.model import PingArbiter
@@ -99,7 +99,7 @@ def _check_targets(top: Record, quorum: Record, report: Report) -> None:
                    "either node stops the other", "name a second one", RISK)
 
 
-def _floating(top: Record) -> Iterator[Tuple[str, str]]:
+def _floating(top: Record) -> Iterator[tuple[str, str]]:
     for name, group in top.record("groups").records():
         for _, resource in group.record("resources").records():
             for value in resource.values():

@@ -1,5 +1,5 @@
 """`cluster_links`: the events that this cluster sends to others, and what it does about theirs."""
-from typing import Any, Dict, Iterable, Tuple
+from typing import Any, Iterable
 
 from sundog.config.fields import AbsPath, Address, Command, Name, Word, quoted
 from sundog.config.model import ClusterLink, Reaction, Trigger
@@ -60,7 +60,7 @@ def _exists(found: Found, names: Iterable[str], what: str, report: Report) -> bo
     return found.value in known
 
 
-def build(given: Record) -> Dict[str, ClusterLink]:
+def build(given: Record) -> dict[str, ClusterLink]:
     return {name: ClusterLink(
         name, str(link.value("key_file")), _texts(link.value("addresses", ())), link.value("port", PORT),
         _texts(link.value("listen", ())),
@@ -70,5 +70,5 @@ def build(given: Record) -> Dict[str, ClusterLink]:
          for event, one in link.record("receive").records()}) for name, link in given.records()}
 
 
-def _texts(found: Iterable[Any]) -> Tuple[str, ...]:
+def _texts(found: Iterable[Any]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(str(one.value) for one in found))

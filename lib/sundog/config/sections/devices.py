@@ -2,13 +2,13 @@
 
 Each host numbers its controllers by itself, as it finds them (illumos: devfsadm/disk_link.c).
 """
-from typing import Any, Dict, Mapping, Tuple
+from typing import Any, Mapping
 
 from sundog.config.fields import RawPartition, quoted
 from sundog.config.shape import Found, Key, Named, Record, Report, Scalar
 
 #: A node, and the path of a device there.
-Place = Tuple[str, str]
+Place = tuple[str, str]
 
 KEYS: Mapping[str, Key] = {"device": Key(Scalar(RawPartition)), "devices": Key(Named(Scalar(RawPartition), least=1))}
 
@@ -32,7 +32,7 @@ def check(what: str, spec: Record, nodes: Mapping[str, Any], report: Report, one
                        f"add '{absent[0]}: …': 'format' lists the disks there")
 
 
-def places(spec: Record, nodes: Mapping[str, Any]) -> Dict[Place, Found]:
+def places(spec: Record, nodes: Mapping[str, Any]) -> dict[Place, Found]:
     """Where it is, on each node."""
     if "device" in spec:
         return {(node, str(spec.value("device"))): spec["device"] for node in nodes}
@@ -45,7 +45,7 @@ def told(spec: Record) -> str:
                                                       for node, found in spec.record("devices").items())
 
 
-def of(spec: Record) -> Tuple[str, Mapping[str, str]]:
+def of(spec: Record) -> tuple[str, Mapping[str, str]]:
     """For the model, of a file without errors: the path of all nodes, or "" and that of each."""
     own = {node: str(found.value) for node, found in spec.record("devices").items()}
     same = set(own.values())

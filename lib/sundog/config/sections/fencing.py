@@ -3,7 +3,7 @@
 What all types share: keys, checks, and the way into the model. The types are in sundog/fence/.
 """
 from dataclasses import replace
-from typing import Any, Dict, List, Tuple
+from typing import Any
 
 from sundog.config.fields import Duration, Word, quoted
 from sundog.config.model import Cluster, FenceLevel
@@ -41,7 +41,7 @@ class Fencing(Word):
     allowed = ("required", "tried")
 
 
-def common(kind: str) -> Dict[str, Key]:
+def common(kind: str) -> dict[str, Key]:
     """The keys that a type of device has besides its own."""
     if FENCES.trait(kind, "BY_HAND"):
         return {}
@@ -52,7 +52,7 @@ def common(kind: str) -> Dict[str, Key]:
 def check(top: Record, report: Report) -> None:
     """Do devices belong to nodes, each to one; does an order make sense?"""
     nodes = top.record("nodes")
-    owners: Dict[Tuple[str, ...], str] = {}
+    owners: dict[tuple[str, ...], str] = {}
     hosts = {one.value.identity: name for name, spec in nodes.records() for one in spec.value("addresses", ())}
     for node, mark in top.record("fence").names.items():
         if nodes.names and node not in nodes.names:
@@ -85,7 +85,7 @@ def check(top: Record, report: Report) -> None:
     scsi.check(top, report)
 
 
-def _identity(level: Record) -> Tuple[str, ...]:
+def _identity(level: Record) -> tuple[str, ...]:
     """What a device is known by, whatever way it is spoken to; empty: it is no device for one host alone."""
     own = FENCES.hook(level.value("type"), "identity")
     if own:
@@ -93,7 +93,7 @@ def _identity(level: Record) -> Tuple[str, ...]:
     return (level.value("address").identity, str(level.value("system", ""))) if "address" in level else ()
 
 
-def levels_of(top: Record) -> Dict[str, Tuple[FenceLevel, ...]]:
+def levels_of(top: Record) -> dict[str, tuple[FenceLevel, ...]]:
     """The model of a section without errors."""
     cluster = str(top.value("cluster"))
     levels = {node: tuple(_level(item.value, cluster) for item in found.value)
@@ -116,7 +116,7 @@ def _level(spec: Record, cluster: str) -> FenceLevel:
                       str(spec.value("after", FenceLevel.after)))
 
 
-def _own(spec: Record) -> Dict[str, Any]:
+def _own(spec: Record) -> dict[str, Any]:
     return {name: found.value if isinstance(found.value, int) else str(found.value)
             for name, found in spec.items() if name not in COMMON}
 
@@ -131,7 +131,7 @@ def cuts_power(level: FenceLevel) -> bool:
     return not FENCES.trait(level.type, "BARS") and not FENCES.trait(level.type, "BY_HAND")
 
 
-def protection(cluster: Cluster) -> List[str]:
+def protection(cluster: Cluster) -> list[str]:
     """One sentence for each node: what makes sure that it is off, and what that protects from."""
     told = []
     for node in cluster.nodes:
@@ -145,7 +145,7 @@ def protection(cluster: Cluster) -> List[str]:
     return told
 
 
-def _how(cluster: Cluster, levels: Tuple[FenceLevel, ...]) -> str:
+def _how(cluster: Cluster, levels: tuple[FenceLevel, ...]) -> str:
     if cluster.recovery.fencing != "required":
         return "its groups start elsewhere at the end of its lease all the same (recovery.fencing: tried)"
     barred = next((level.params for level in levels if isinstance(level.params, scsi.Scsi)), None)

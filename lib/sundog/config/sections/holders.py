@@ -1,6 +1,6 @@
 """Vote holders beyond nodes: the shapes of quorum.holders and of the ensemble, their checks, and their objects."""
 import ipaddress
-from typing import Any, Dict, Mapping, Tuple
+from typing import Any, Mapping
 
 from sundog.config.fields import AbsPath, Address, Field, Name, Word, strangers
 from sundog.config.model import DiskHolder, NodeSpec, PassiveHolder, WitnessHolder, ZooKeeperHolder
@@ -78,7 +78,7 @@ def by_ensemble(top: Record) -> bool:
     return bool(top.value("ledger") == ENSEMBLE)
 
 
-def nodes_of(top: Record) -> Dict[str, NodeSpec]:
+def nodes_of(top: Record) -> dict[str, NodeSpec]:
     """The nodes; beside an ensemble none of them votes."""
     usual = 0 if by_ensemble(top) else 1
     return {name: NodeSpec(name, tuple(str(found.value) for found in spec.value("addresses")),
@@ -86,7 +86,7 @@ def nodes_of(top: Record) -> Dict[str, NodeSpec]:
             for name, spec in top.record("nodes").records()}
 
 
-def holders_of(top: Record) -> Dict[str, PassiveHolder]:
+def holders_of(top: Record) -> dict[str, PassiveHolder]:
     """The passive holders of a file without errors."""
     if by_ensemble(top):
         return {ENSEMBLE: ensemble_of(top.record(ENSEMBLE))}
@@ -128,8 +128,8 @@ def check_holders(top: Record, report: Report) -> None:
 
 def check_places(holders: Record, nodes: Mapping[str, Mark], report: Report) -> None:
     """Each holder has a partition, or a witness, of its own."""
-    seen: Dict[Tuple[Any, ...], Tuple[str, Mark]] = {}
-    disks: Dict[Tuple[str, str], str] = {}
+    seen: dict[tuple[Any, ...], tuple[str, Mark]] = {}
+    disks: dict[tuple[str, str], str] = {}
     for name, spec in holders.records():
         if "address" in spec:
             place = (spec.value("address").identity, spec.value("port", WitnessHolder.port))
@@ -147,7 +147,7 @@ def check_places(holders: Record, nodes: Mapping[str, Mark], report: Report) -> 
             taken.add(other)
 
 
-def _once(seen: Dict[Tuple[Any, ...], Tuple[str, Mark]], place: Tuple[Any, ...], name: str, said: str, mark: Mark,
+def _once(seen: dict[tuple[Any, ...], tuple[str, Mark]], place: tuple[Any, ...], name: str, said: str, mark: Mark,
           remedy: str, report: Report) -> bool:
     """Was the place another holder's already? Then that is said."""
     other, where = seen.setdefault(place, (name, mark))

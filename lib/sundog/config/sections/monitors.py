@@ -1,6 +1,6 @@
 """Monitors of a group, and of the host itself. What each type has besides is in sundog/monitor/."""
 from dataclasses import replace
-from typing import Any, Mapping, Sequence, Tuple
+from typing import Any, Mapping, Sequence
 
 from sundog.config.fields import Command, Duration, Fmri, Name, ZoneName, quoted
 from sundog.config.model import Monitor, Resource, Steps, Watch
@@ -87,7 +87,7 @@ def _check_own(top: Record, report: Report) -> None:
                        "write it under groups.NAME.monitors")
 
 
-def build(given: Record, resources: Sequence[Resource] = ()) -> Tuple[Monitor, ...]:
+def build(given: Record, resources: Sequence[Resource] = ()) -> tuple[Monitor, ...]:
     """Without resources they are the host's own."""
     built = {name: _monitor(name, params, resources) for name, params in given.records()}
     return tuple(_combination(one, given.record(name), [built[member] for member in one.members], resources)

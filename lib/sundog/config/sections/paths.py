@@ -1,6 +1,6 @@
 """Heartbeat paths that are no networks: serial lines and shared partitions; and which two nodes meet on which link."""
 import ipaddress
-from typing import Any, ClassVar, Dict, List, Mapping, Optional, Tuple, Union
+from typing import Any, ClassVar, Mapping, Optional, Union
 
 from sundog.config.fields import AbsPath, Name, Network
 from sundog.config.model import Cluster, DiskHolder, DiskLink, LanLink, NodeSpec, SerialLink
@@ -13,7 +13,7 @@ Link = Union[LanLink, SerialLink, DiskLink]
 
 class Speed(Integer):
     """Bits a second, as termio(4I) knows them."""
-    known: ClassVar[Tuple[int, ...]] = (9600, 19200, 38400, 57600, 115200, 230400, 460800)
+    known: ClassVar[tuple[int, ...]] = (9600, 19200, 38400, 57600, 115200, 230400, 460800)
 
     def read(self, node: Any, report: Report, path: str) -> Any:
         value = super().read(node, report, path)
@@ -43,8 +43,8 @@ LINK = Typed({
 
 def check(top: Record, report: Report) -> None:
     """What serial and disk links must be to each other and to the rest of the file."""
-    lines: Dict[Tuple[str, str], Tuple[str, Mark]] = {}
-    disks: Dict[Tuple[str, str], Tuple[str, Mark]] = {}
+    lines: dict[tuple[str, str], tuple[str, Mark]] = {}
+    disks: dict[tuple[str, str], tuple[str, Mark]] = {}
     nodes = top.record("nodes").names
     holders = {place: name for name, holder in top.record("quorum").record("holders").records()
                for place in of_disks.places(holder, nodes)}
@@ -60,7 +60,7 @@ def check(top: Record, report: Report) -> None:
             _check_name(name, link, holders, top, report)
 
 
-def _check_name(name: str, link: Record, holders: Dict[of_disks.Place, str], top: Record, report: Report) -> None:
+def _check_name(name: str, link: Record, holders: dict[of_disks.Place, str], top: Record, report: Report) -> None:
     """Partitions are known by name: one that only beats must not be taken for a vote, nor for a node."""
     mark = top.record("links").names[name]
     found = {holders.get(place) for place in of_disks.places(link, top.record("nodes").names)}
@@ -76,7 +76,7 @@ def _check_name(name: str, link: Record, holders: Dict[of_disks.Place, str], top
         report.say(mark, f"link {name} has the name of a {other}, which is another thing", "choose another name")
 
 
-def _once(known: Dict[of_disks.Place, Tuple[str, Mark]], at: of_disks.Place, name: str, mark: Mark,
+def _once(known: dict[of_disks.Place, tuple[str, Mark]], at: of_disks.Place, name: str, mark: Mark,
           report: Report) -> bool:
     """Was the device another link's already? Then that is said."""
     before = known.get(at)
@@ -87,7 +87,7 @@ def _once(known: Dict[of_disks.Place, Tuple[str, Mark]], at: of_disks.Place, nam
     return before is not None
 
 
-def _check_serial(name: str, link: Record, top: Record, lines: Dict[Any, Tuple[str, Mark]], report: Report) -> None:
+def _check_serial(name: str, link: Record, top: Record, lines: dict[Any, tuple[str, Mark]], report: Report) -> None:
     ends = _ends(name, link, top, report)
     devices = link.record("devices")
     if ("device" in link) == ("devices" in link):
@@ -105,7 +105,7 @@ def _check_serial(name: str, link: Record, top: Record, lines: Dict[Any, Tuple[s
             _once(lines, (node, str(found.value)), name, found.mark, report)
 
 
-def _ends(name: str, link: Record, top: Record, report: Report) -> List[str]:
+def _ends(name: str, link: Record, top: Record, report: Report) -> list[str]:
     """The two nodes that a serial line joins; none, and a problem, if they are not two."""
     if "nodes" not in link:
         return []
@@ -158,7 +158,7 @@ def address_on(node: NodeSpec, link: LanLink) -> Optional[str]:
     return next((one for one in node.addresses if ipaddress.ip_address(one) in network), None)
 
 
-def seats(cluster: Cluster, node: str) -> Mapping[str, Tuple[str, int]]:
+def seats(cluster: Cluster, node: str) -> Mapping[str, tuple[str, int]]:
     """LAN link -> the node's address on it and the link's port."""
     found = {}
     for name, link in cluster.links.items():
@@ -168,14 +168,14 @@ def seats(cluster: Cluster, node: str) -> Mapping[str, Tuple[str, int]]:
     return found
 
 
-def shared(cluster: Cluster, one: str, other: str) -> Tuple[str, ...]:
+def shared(cluster: Cluster, one: str, other: str) -> tuple[str, ...]:
     """The links on which frames go between two nodes: networks that both are in, serial lines that join them."""
     lans = seats(cluster, one).keys() & seats(cluster, other).keys()
     return tuple(name for name, link in cluster.links.items()
                  if name in lans or (isinstance(link, SerialLink) and link.devices.keys() == {one, other}))
 
 
-def pulsing(cluster: Cluster) -> Tuple[str, ...]:
+def pulsing(cluster: Cluster) -> tuple[str, ...]:
     """The shared partitions on which every node shows its pulse: those that vote, and those that are only links."""
     votes = {name for name, holder in cluster.holders.items() if isinstance(holder, DiskHolder)}
     return tuple(sorted({*votes, *cluster.beating}))

@@ -2,7 +2,7 @@
 import re
 from dataclasses import replace
 from graphlib import CycleError, TopologicalSorter
-from typing import Dict, Iterable, List, Mapping, Sequence, Tuple
+from typing import Iterable, Mapping, Sequence
 
 from sundog.config.fields import BYTES, Field, Name, Size, Word, quoted
 from sundog.config.model import Cluster, Group, Rules
@@ -53,7 +53,7 @@ class Failback(Field):
         return "it ends when it begins" if len(set(_minutes(text))) == 1 else ""
 
 
-def _minutes(window: str) -> Tuple[int, int]:
+def _minutes(window: str) -> tuple[int, int]:
     hour, minute, last_hour, last_minute = map(int, re.findall("[0-9]+", window))
     return 60 * hour + minute, 60 * last_hour + last_minute
 
@@ -117,7 +117,7 @@ def check(top: Record, report: Report) -> None:
         _check_bundle(bundle, top, report)
 
 
-def _named(group: str, key: str, groups: Record) -> List[str]:
+def _named(group: str, key: str, groups: Record) -> list[str]:
     return [str(one.value) for one in groups.record(group).value(key, ()) if one.value in groups and one.value != group]
 
 
@@ -153,7 +153,7 @@ def _check_units(top: Record, report: Report) -> None:
 def _check_bundle(bundle: Sequence[str], top: Record, report: Report) -> None:
     """Groups that run together, or a single one, need a node that all may use and that holds them."""
     specs = [top.record("groups").record(name) for name in bundle]
-    uses: Dict[str, float] = {}
+    uses: dict[str, float] = {}
     for name, spec in zip(bundle, specs):
         for unit, amount in amounts(spec.record("uses")).items():
             uses[unit] = round(uses.get(unit, 0.0) + amount, 3)
@@ -175,7 +175,7 @@ def _check_bundle(bundle: Sequence[str], top: Record, report: Report) -> None:
         report.say(mark, f"{who} fits on {fitting[0]} only and cannot fail over", "give it another node", WARNING)
 
 
-def amounts(record: Record) -> Dict[str, float]:
+def amounts(record: Record) -> dict[str, float]:
     return {unit: found.value.number for unit, found in record.items()}
 
 
@@ -193,14 +193,14 @@ def has_rules(cluster: Cluster) -> bool:
         or any(group.rules != Rules() or _WINDOW.fullmatch(group.failback) for group in cluster.groups.values())
 
 
-def resolved(groups: Mapping[str, Group]) -> Dict[str, Group]:
+def resolved(groups: Mapping[str, Group]) -> dict[str, Group]:
     """The groups with what the rules of each imply for the others."""
     bundles = _bundles({name: group.rules.together for name, group in groups.items()})
     apart = _reversed({name: group.rules.apart for name, group in groups.items()})
     after = {name: group.rules.after for name, group in groups.items()}
     before = _reversed(after)
     priorities = _inherited(groups, bundles)
-    depth: Dict[str, int] = {}
+    depth: dict[str, int] = {}
     for name in TopologicalSorter(after).static_order():
         depth[name] = max((depth[other] + 1 for other in after[name]), default=0)
     found = {}
@@ -213,26 +213,26 @@ def resolved(groups: Mapping[str, Group]) -> Dict[str, Group]:
     return found
 
 
-def _reversed(edges: Mapping[str, Sequence[str]]) -> Dict[str, List[str]]:
-    found: Dict[str, List[str]] = {name: [] for name in edges}
+def _reversed(edges: Mapping[str, Sequence[str]]) -> dict[str, list[str]]:
+    found: dict[str, list[str]] = {name: [] for name in edges}
     for name, others in edges.items():
         for other in others:
             found[other].append(name)
     return found
 
 
-def _bundles(together: Mapping[str, Sequence[str]]) -> Dict[str, Tuple[str, ...]]:
+def _bundles(together: Mapping[str, Sequence[str]]) -> dict[str, tuple[str, ...]]:
     """Group -> all groups that share its node, itself too, by name."""
-    found: Dict[str, Tuple[str, ...]] = {name: (name,) for name in together}
+    found: dict[str, tuple[str, ...]] = {name: (name,) for name in together}
     for name, others in together.items():
         joined = tuple(sorted({member for one in (name, *others) for member in found[one]}))
         found.update(dict.fromkeys(joined, joined))
     return found
 
 
-def _inherited(groups: Mapping[str, Group], bundles: Mapping[str, Sequence[str]]) -> Dict[str, int]:
+def _inherited(groups: Mapping[str, Group], bundles: Mapping[str, Sequence[str]]) -> dict[str, int]:
     """A group passes its priority on to those that it needs, so that it never displaces them."""
-    found: Dict[str, int] = {}
+    found: dict[str, int] = {}
     for group in sorted(groups.values(), key=lambda group: -group.rules.priority):
         todo = [group.name]
         while todo:

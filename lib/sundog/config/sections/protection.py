@@ -1,5 +1,5 @@
 """The section `protection`: what a node does about itself when it is sick: shapes, checks, model."""
-from typing import Dict, Optional
+from typing import Optional
 
 from sundog.config.fields import AbsPath, Address, Duration, Name, Size, Word, quoted, strangers
 from sundog.config.model import Probe, Protection, Watchdog
@@ -127,7 +127,7 @@ def check_addresses(watchdog: Record, nodes: Record, report: Report) -> None:
             near = nearest(name, nodes.names)
             report.say(mark, f"protection.watchdog.addresses names node {quoted(name)}, which there is not",
                        (f"did you mean '{near}'? " if near else "") + f"nodes are {', '.join(nodes.names)}")
-    controllers: Dict[str, str] = {}
+    controllers: dict[str, str] = {}
     for name, found in addresses.items():
         other = controllers.setdefault(found.value.identity, name)
         if other != name:

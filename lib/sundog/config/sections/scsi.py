@@ -4,7 +4,7 @@ Shapes, checks, and the keys that nodes register (SPC-4, 5.13, Reservations).
 """
 import re
 from binascii import crc32
-from typing import Any, Dict, List, Mapping, NamedTuple, Sequence, Set, Tuple
+from typing import Any, Mapping, NamedTuple, Sequence
 
 from sundog.config.fields import AbsPath, Word, quoted
 from sundog.config.model import Cluster, FenceLevel
@@ -25,12 +25,12 @@ class Method(Word):
 
 class Scsi(NamedTuple):
     """Disks from which a node is kept by taking its key off them, through sg_persist(8)."""
-    disks: Tuple[str, ...]              # on every node that `devices` does not name
+    disks: tuple[str, ...]              # on every node that `devices` does not name
     cluster: str                        # its name is half of every key
     method: str = PREEMPT_ABORT
-    devices: Tuple[Tuple[str, Tuple[str, ...]], ...] = ()       # of each node, where the paths differ
+    devices: tuple[tuple[str, tuple[str, ...]], ...] = ()       # of each node, where the paths differ
 
-    def on(self, node: str) -> Tuple[str, ...]:
+    def on(self, node: str) -> tuple[str, ...]:
         """Their paths there."""
         return dict(self.devices).get(node, self.disks)
 
@@ -61,19 +61,19 @@ def _bars(level: FenceLevel) -> bool:
     return isinstance(level.params, Scsi)
 
 
-def disks_of(cluster: Cluster, node: str) -> Tuple[str, ...]:
+def disks_of(cluster: Cluster, node: str) -> tuple[str, ...]:
     """Those on which the node's own key must be before anything starts there."""
     return tuple(dict.fromkeys(disk for level in cluster.fence.get(node, ()) if _bars(level)
                                for disk in level.params.on(node)))
 
 
-def all_disks(cluster: Cluster, me: str) -> Tuple[str, ...]:
+def all_disks(cluster: Cluster, me: str) -> tuple[str, ...]:
     """Those of all nodes, as `me` has them: whoever leads must have its key there to take another's away."""
     return tuple(dict.fromkeys(disk for levels in cluster.fence.values() for level in levels if _bars(level)
                                for disk in level.params.on(me)))
 
 
-def unnamed(cluster: Cluster, node: str, disks: Sequence[str]) -> List[str]:
+def unnamed(cluster: Cluster, node: str, disks: Sequence[str]) -> list[str]:
     """Those of a pool's disks to which the node could write though its key is taken off all that a level names.
 
     Each level is a proof by itself, so each must name them all; without a level of type scsi there is none to name.
@@ -103,9 +103,9 @@ def check(top: Record, report: Report) -> None:
         _check_keys(top, report)
 
 
-def _check_disks(node: str, where: str, disks: Found, votes: Dict[devices.Place, str], report: Report) -> None:
+def _check_disks(node: str, where: str, disks: Found, votes: dict[devices.Place, str], report: Report) -> None:
     """The disks of a level, as `where` has them; "": all nodes."""
-    seen: Set[str] = set()
+    seen: set[str] = set()
     for found in disks.value:
         disk = whole(str(found.value))
         if disk in seen:
@@ -118,9 +118,9 @@ def _check_disks(node: str, where: str, disks: Found, votes: Dict[devices.Place,
                        "keep it on a disk that no fence device of type scsi names")
 
 
-def _without_a_key(top: Record) -> Dict[devices.Place, str]:
+def _without_a_key(top: Record) -> dict[devices.Place, str]:
     """Node and disk -> the holder or link that is on it."""
-    found: Dict[devices.Place, str] = {}
+    found: dict[devices.Place, str] = {}
     holders = top.record("quorum").record("holders")
     links = top.record("links")
     for section, records in (("quorum.holders", holders), ("links", links)):
@@ -132,7 +132,7 @@ def _without_a_key(top: Record) -> Dict[devices.Place, str]:
 
 
 def _check_keys(top: Record, report: Report) -> None:
-    owners: Dict[int, str] = {}
+    owners: dict[int, str] = {}
     for node, mark in top.record("nodes").names.items():
         other = owners.setdefault(key("", node), node)
         if other != node:
@@ -142,13 +142,13 @@ def _check_keys(top: Record, report: Report) -> None:
 
 def level_of(spec: Record, cluster: str) -> Scsi:
     """The parameters of a level without errors."""
-    own: Dict[str, Any] = {"method": str(spec.value("method"))} if "method" in spec else {}
+    own: dict[str, Any] = {"method": str(spec.value("method"))} if "method" in spec else {}
     if "devices" in spec:
         own["devices"] = tuple((node, _paths(found)) for node, found in sorted(spec.record("devices").items()))
     return Scsi(_paths(spec["disks"]) if "disks" in spec else (), cluster, **own)
 
 
-def _paths(disks: Found) -> Tuple[str, ...]:
+def _paths(disks: Found) -> tuple[str, ...]:
     return tuple(str(found.value) for found in disks.value)
 
 

@@ -4,7 +4,7 @@ import io
 import tarfile
 import time
 from pathlib import PurePosixPath
-from typing import Dict, Mapping
+from typing import Mapping
 
 from sundog.config.fields import quoted
 from sundog.config.install import FILE, PRIVATE, place
@@ -27,7 +27,7 @@ def packed(draft: Mapping[str, str]) -> bytes:
     return buffer.getvalue()
 
 
-def unpacked(name: str, raw: bytes) -> Dict[str, str]:
+def unpacked(name: str, raw: bytes) -> dict[str, str]:
     """The texts in an uploaded file; a YAML file of any name is cluster.yaml. Raises ConfigProblem."""
     if not name.lower().endswith(".tar"):
         return {FILE if name.lower().endswith((".yaml", ".yml")) else name: _text(name, raw)}

@@ -1,5 +1,5 @@
 """A draft of a configuration: its problems, its difference to another, and two drafts merged."""
-from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Sequence, Tuple
+from typing import Any, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.fields import BadValue, quoted
 from sundog.config.install import FILE
@@ -21,9 +21,9 @@ class Change(NamedTuple):
     mine: bool
 
 
-def checked(draft: Draft, in_force: bool = False) -> Dict[str, Any]:
+def checked(draft: Draft, in_force: bool = False) -> dict[str, Any]:
     """What `sundog check` finds, each problem with its path. `values` is None while the text is no YAML."""
-    missing: List[str] = []
+    missing: list[str] = []
 
     def fetch(name: str) -> str:
         if name not in draft:
@@ -41,18 +41,18 @@ def checked(draft: Draft, in_force: bool = False) -> Dict[str, Any]:
                          for one in reading.problems]}
 
 
-def tolerated_error(draft: Draft) -> Optional[Dict[str, Any]]:
+def tolerated_error(draft: Draft) -> Optional[dict[str, Any]]:
     """An error of `sundog check` that a coordinator lets pass, because earlier versions took such files."""
     errors = [one for one in checked(draft)["problems"] if one["severity"] == "error"]
     return errors[0] if errors and checked(draft, in_force=True)["usable"] else None
 
 
-def difference(old: Draft, new: Draft) -> List[str]:
+def difference(old: Draft, new: Draft) -> list[str]:
     """As `diff -u` prints it."""
     return [line for name in {**old, **new} for line in unified(old.get(name, ""), new.get(name, ""), name, name, 2)]
 
 
-def merged(base: Draft, mine: Draft, theirs: Draft) -> Tuple[Draft, int]:
+def merged(base: Draft, mine: Draft, theirs: Draft) -> tuple[Draft, int]:
     """Both people's changes to `base`, and the number of conflicts, which are marked as git marks them."""
     texts = {name: _merged(*(one.get(name, "").splitlines() for one in (base, mine, theirs)))
              for name in {**mine, **theirs}}
@@ -60,9 +60,9 @@ def merged(base: Draft, mine: Draft, theirs: Draft) -> Tuple[Draft, int]:
             sum(conflicts for _, conflicts in texts.values()))
 
 
-def _merged(base: List[str], mine: List[str], theirs: List[str]) -> Tuple[List[str], int]:
+def _merged(base: list[str], mine: list[str], theirs: list[str]) -> tuple[list[str], int]:
     changes = sorted([*_changes(base, mine, True), *_changes(base, theirs, False)])
-    lines: List[str] = []
+    lines: list[str] = []
     done = conflicts = 0
     while changes:
         overlap = [changes.pop(0)]
@@ -81,12 +81,12 @@ def _merged(base: List[str], mine: List[str], theirs: List[str]) -> Tuple[List[s
     return lines + base[done:], conflicts
 
 
-def _changes(base: List[str], edited: List[str], mine: bool) -> List[Change]:
+def _changes(base: list[str], edited: list[str], mine: bool) -> list[Change]:
     return [Change(begin, end, edited[first:last], mine) for kind, begin, end, first, last
             in LineMatcher(base, edited).get_opcodes() if kind != "equal"]
 
 
-def _applied(base: List[str], begin: int, end: int, changes: Sequence[Change]) -> Optional[List[str]]:
+def _applied(base: list[str], begin: int, end: int, changes: Sequence[Change]) -> Optional[list[str]]:
     """That part of `base` after the changes; None if there are none."""
     lines = base[begin:end]
     for change in reversed(changes):

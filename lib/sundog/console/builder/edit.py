@@ -5,7 +5,7 @@ again, and refused unless it means exactly what was asked for.
 """
 import json
 import re
-from typing import Any, List, Optional, Sequence, Tuple, Union
+from typing import Any, Optional, Sequence, Union
 
 from yaml.nodes import CollectionNode, MappingNode, Node, ScalarNode, SequenceNode
 
@@ -88,9 +88,9 @@ def line_of(root: Node, path: Sequence[Step]) -> int:
     return line + 1
 
 
-def path_at(node: Node, line: int, column: int) -> List[Step]:
+def path_at(node: Node, line: int, column: int) -> list[Step]:
     """The path of the entry that begins last before or at this place; both from 1."""
-    def entry(index: int) -> Tuple[Node, Node]:
+    def entry(index: int) -> tuple[Node, Node]:
         return tuple(node.value[index]) if isinstance(node, MappingNode) else (node.value[index],) * 2
 
     # A binary search, because every group of a large file may have a problem.
@@ -106,20 +106,20 @@ def path_at(node: Node, line: int, column: int) -> List[Step]:
     return [begun - 1 if head is child else str(head.value), *path_at(child, line, column)]
 
 
-def _entries(node: Node) -> List[Tuple[Node, Node]]:
+def _entries(node: Node) -> list[tuple[Node, Node]]:
     """Where each entry begins, and its value: the same node in a list."""
     if isinstance(node, MappingNode):
         return list(node.value)
     return [(item, item) for item in node.value] if isinstance(node, SequenceNode) else []
 
 
-def _entry(node: Node, step: Step) -> Optional[Tuple[Node, Node]]:
+def _entry(node: Node, step: Step) -> Optional[tuple[Node, Node]]:
     """Of a key that is written twice the last one, as in `value_of`."""
     return next((entry for index, entry in reversed(list(enumerate(_entries(node))))
                  if step == (entry[0].value if isinstance(node, MappingNode) else index)), None)
 
 
-def _deepest(root: Node, path: Sequence[Step]) -> Tuple[CollectionNode, int]:
+def _deepest(root: Node, path: Sequence[Step]) -> tuple[CollectionNode, int]:
     """The last filled mapping or list on the path, and the index of the step into it."""
     def takes(node: Node, step: Step) -> bool:
         return isinstance(node, SequenceNode if isinstance(step, int) else MappingNode) and bool(node.value)
@@ -151,7 +151,7 @@ def _appended(text: str, parent: CollectionNode, step: Step, value: Any) -> str:
     return text[:at] + lines + text[at:]
 
 
-def _replaced(text: str, parent: CollectionNode, entry: Tuple[Node, Node], value: Any) -> str:
+def _replaced(text: str, parent: CollectionNode, entry: tuple[Node, Node], value: Any) -> str:
     head, old = entry
     begin = old.start_mark.index
     end = _end(text, old)
@@ -168,7 +168,7 @@ def _replaced(text: str, parent: CollectionNode, entry: Tuple[Node, Node], value
     return text[:colon] + gap + _flow(value) + between + text[end:]
 
 
-def _removed(text: str, parent: CollectionNode, entry: Tuple[Node, Node]) -> str:
+def _removed(text: str, parent: CollectionNode, entry: tuple[Node, Node]) -> str:
     entries = _entries(parent)
     index = entries.index(entry)
     begin = entry[0].start_mark.index

@@ -1,5 +1,5 @@
 """Adds a host or a vote holder to a draft, or takes one out, as `sundog node` and `sundog quorum` do."""
-from typing import Any, Dict, List
+from typing import Any
 
 from sundog.config.edit import CannotEdit, without_holder, without_node
 from sundog.config.install import FILE
@@ -8,7 +8,7 @@ from sundog.console.builder import drafts, edit
 PLACES = {"node": ("nodes",), "quorum": ("quorum", "holders")}
 
 
-def changed(draft: drafts.Draft, kind: str, name: str, value: Any) -> Dict[str, Any]:
+def changed(draft: drafts.Draft, kind: str, name: str, value: Any) -> dict[str, Any]:
     """The new text, and the warnings that the change brings. `value` None takes `name` out. Raises CannotEdit."""
     before = _usable(draft)
     present = before["values"]
@@ -24,7 +24,7 @@ def changed(draft: drafts.Draft, kind: str, name: str, value: Any) -> Dict[str, 
     return {"source": source, "warnings": [text for text in _problems(after) if text not in _problems(before)]}
 
 
-def _usable(draft: drafts.Draft) -> Dict[str, Any]:
+def _usable(draft: drafts.Draft) -> dict[str, Any]:
     report = drafts.checked(draft)
     errors = [one for one in report["problems"] if one["severity"] == "error"]
     if errors:
@@ -33,5 +33,5 @@ def _usable(draft: drafts.Draft) -> Dict[str, Any]:
     return report
 
 
-def _problems(report: Dict[str, Any]) -> List[str]:
+def _problems(report: dict[str, Any]) -> list[str]:
     return [f"{one['text']}; {one['remedy']}" for one in report["problems"]]

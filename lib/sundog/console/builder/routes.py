@@ -1,6 +1,6 @@
 """The builder's part of the web API. The browser holds the draft and sends it along; no cluster is asked."""
 import base64
-from typing import Any, Callable, Dict, List, Mapping
+from typing import Any, Callable, Mapping
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
@@ -17,10 +17,10 @@ from sundog.errors import SundogError
 from sundog.resource import parameters
 
 Words = Mapping[str, Any]
-Answer = Dict[str, Any]
+Answer = dict[str, Any]
 
 
-def routes() -> List[BaseRoute]:
+def routes() -> list[BaseRoute]:
     return [_route(name, work) for name, work in (("schema", _schema), ("check", _check), ("edit", _edit),
                                                   ("merge", _merge), ("import", _import), ("export", _export),
                                                   ("member", _member))]

@@ -1,5 +1,5 @@
 """Maps the claims of an OpenID Connect provider to an account on the clusters' hosts."""
-from typing import Any, List, Mapping, NamedTuple, Optional
+from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.console.settings import Provider
 from sundog.errors import SundogError
@@ -51,7 +51,7 @@ def _own_account(provider: Provider, name: str) -> Optional[str]:
     return provider.users.get(name)
 
 
-def _memberships(provider: Provider, claims: Claims) -> Optional[List[Any]]:
+def _memberships(provider: Provider, claims: Claims) -> Optional[list[Any]]:
     """The user's groups; None if the claim is missing. Dots lead into a nested claim, as Keycloak's roles are."""
     found: Any = claims
     for key in [provider.groups_claim] if provider.groups_claim in claims else provider.groups_claim.split("."):

@@ -1,7 +1,7 @@
 """Limits on failed logins. An attempt counts from its beginning, so that many at once gain nothing."""
 import ipaddress
 import time
-from typing import Callable, List, NamedTuple
+from typing import Callable, NamedTuple
 
 WINDOW_S = 300.0
 #: One address alone cannot lock a user out for the others.
@@ -20,7 +20,7 @@ class Attempt(NamedTuple):
 class Attempts:
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock = clock
-        self._failed: List[Attempt] = []
+        self._failed: list[Attempt] = []
 
     def begin(self, user: str, address: str) -> float:
         """0: it may be made, and counts as failed until `succeeded`. Otherwise the seconds to wait."""

@@ -8,7 +8,7 @@ import hashlib
 import http.client
 import json
 import time
-from typing import Any, Dict, Mapping, Optional
+from typing import Any, Mapping, Optional
 from urllib.parse import quote_plus, urlencode, urlsplit
 
 from sundog.console.login import accounts
@@ -43,7 +43,7 @@ class Client:
 
     def __init__(self, provider: Provider) -> None:
         self._provider = provider
-        self._discovered: Dict[str, Any] = {}
+        self._discovered: dict[str, Any] = {}
         self._discovered_at = float("-inf")
 
     def login_url(self, seed: str) -> str:
@@ -70,13 +70,13 @@ class Client:
             claims = {**self._userinfo(tokens, claims), **claims}
         return accounts.choose_account(provider, claims)
 
-    def _userinfo(self, tokens: Mapping[str, Any], claims: Mapping[str, Any]) -> Dict[str, Any]:
+    def _userinfo(self, tokens: Mapping[str, Any], claims: Mapping[str, Any]) -> dict[str, Any]:
         found = self._fetch(self._endpoint("userinfo"), {"Authorization": f"Bearer {tokens.get('access_token')}"})
         if found.get("sub") != claims["sub"]:
             raise SundogError("the provider's userinfo is about another user than its ID token")
         return found
 
-    def _redeem(self, seed: str, code: str) -> Dict[str, Any]:
+    def _redeem(self, seed: str, code: str) -> dict[str, Any]:
         provider = self._provider
         url = self._endpoint("token")
         form = {"grant_type": "authorization_code", "code": code, "redirect_uri": provider.console_url + CALLBACK,
@@ -90,7 +90,7 @@ class Client:
             form.update(client_id=provider.client_id, client_secret=provider.secret)
         return self._fetch(url, headers, urlencode(form))
 
-    def _claims(self, token: str, seed: str) -> Dict[str, Any]:
+    def _claims(self, token: str, seed: str) -> dict[str, Any]:
         client = self._provider.client_id
         try:
             *parts, signature = token.split(".")
@@ -124,7 +124,7 @@ class Client:
             raise SundogError(f"{issuer} names no {name} endpoint with HTTPS")
         return url
 
-    def _fetch(self, url: str, headers: Mapping[str, str], form: Optional[str] = None) -> Dict[str, Any]:
+    def _fetch(self, url: str, headers: Mapping[str, str], form: Optional[str] = None) -> dict[str, Any]:
         """No redirection is followed: it would carry the secret elsewhere."""
         try:
             parts = urlsplit(url)

@@ -2,7 +2,7 @@
 import ctypes
 import sys
 from ctypes import POINTER, byref, c_char_p, c_int, c_size_t, c_void_p
-from typing import Any, List
+from typing import Any
 
 SERVICE = b"sundog"
 _TTY = 3
@@ -31,7 +31,7 @@ class _Conversation(ctypes.Structure):
     _fields_ = [("converse", _Converse), ("argument", c_void_p)]
 
 
-def styles(count: int, messages: Any, sun: bool = _SUN) -> List[int]:
+def styles(count: int, messages: Any, sun: bool = _SUN) -> list[int]:
     """Solaris passes a pointer to an array, Linux-PAM an array of pointers."""
     return [(messages[0][index] if sun else messages[index][0]).style for index in range(count)]
 

@@ -3,7 +3,7 @@ import re
 import secrets
 import time
 from dataclasses import dataclass
-from typing import Callable, Dict, Optional
+from typing import Callable, Optional
 
 from sundog.console.endpoints import PORT
 
@@ -35,7 +35,7 @@ class Sessions:
         self._idle_s = idle_s
         self._longest_s = longest_s
         self._clock = clock
-        self.open: Dict[str, Session] = {}
+        self.open: dict[str, Session] = {}
 
     def begin(self, user: str, person: str = "") -> Session:
         self.open = {key: one for key, one in self.open.items() if self.lasts(one)}

@@ -4,7 +4,7 @@ The codes are stored in ledgers and journals and shown by `sundog status --json`
 docs/reference/causes.md lists them.
 """
 from dataclasses import dataclass, replace
-from typing import Any, Dict, Mapping, Tuple
+from typing import Any, Mapping
 
 
 @dataclass(frozen=True)
@@ -17,7 +17,7 @@ class Cause:
     monitor: str = ""
     detail: str = ""                    # text for people, often from an operator or a command: never parsed
 
-    def as_json(self) -> Dict[str, str]:
+    def as_json(self) -> dict[str, str]:
         """Return the code and the fields that are set."""
         fields = {"node": self.node, "group": self.group, "resource": self.resource, "monitor": self.monitor,
                   "detail": self.detail}
@@ -37,7 +37,7 @@ def from_json(plain: Mapping[str, Any]) -> Cause:
 
 
 #: The main cause, followed by those that add to it.
-Causes = Tuple[Cause, ...]
+Causes = tuple[Cause, ...]
 
 NONE = "none"                           # nothing has happened to the group yet
 OTHER = "other"                         # detail: a reason that has no code, such as one of an earlier version

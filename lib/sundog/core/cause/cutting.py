@@ -4,7 +4,7 @@ A ledger has to fit into a datagram and a slot of a disk even when all groups ha
 the node where something happened has the whole text.
 """
 from dataclasses import replace
-from typing import List, Sequence
+from typing import Sequence
 
 from sundog.core.cause.codes import Causes
 from sundog.text import shorten_message
@@ -38,7 +38,7 @@ def fitted(causes: Causes) -> Causes:
     return tuple(replace(one, detail=detail) for one, detail in zip(causes, details))
 
 
-def _sharing_room(texts: Sequence[str]) -> List[str]:
+def _sharing_room(texts: Sequence[str]) -> list[str]:
     """Short texts stay whole, and the long ones share the rest of the room."""
     if len(_SEPARATOR.join(texts)) <= LONGEST:
         return list(texts)

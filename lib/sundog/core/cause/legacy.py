@@ -9,7 +9,7 @@ earlier version searches for anywhere in a reason are defused in the detail.
 import re
 from dataclasses import replace
 from functools import lru_cache
-from typing import Iterable, List, Mapping, Optional, Pattern, Tuple
+from typing import Iterable, Mapping, Optional, Pattern
 
 from sundog.core.cause import codes
 from sundog.core.cause.codes import Cause, Causes
@@ -120,14 +120,14 @@ def causes_of(text: str, online_on: Optional[str] = None) -> Causes:
     if unhealthy is not None and online_on in (None, unhealthy[1]):
         return (finding_of(unhealthy[2]).recoded(codes.UNHEALTHY, unhealthy[1]),
                 Cause(codes.NO_FAILOVER, detail=unhealthy[3]))
-    causes: List[Cause] = []
+    causes: list[Cause] = []
     while not causes or (text and len(causes) < _MOST_CAUSES):
         cause, text = _first_cause(text)
         causes.append(cause)
     return (*causes, Cause(codes.OTHER, detail=text)) if text else tuple(causes)
 
 
-def _first_cause(text: str) -> Tuple[Cause, str]:
+def _first_cause(text: str) -> tuple[Cause, str]:
     """Return the cause that the text begins with, and the text of the causes after it."""
     for code, pattern in _patterns():
         found = pattern.fullmatch(text)
@@ -141,7 +141,7 @@ def _first_cause(text: str) -> Tuple[Cause, str]:
 
 
 @lru_cache(maxsize=None)
-def _patterns() -> List[Tuple[str, Pattern[str]]]:
+def _patterns() -> list[tuple[str, Pattern[str]]]:
     patterns = []
     for code, template in ENCODING.items():
         if code in (codes.UNHEALTHY, codes.NO_FAILOVER, codes.OTHER, codes.RESOURCE_FAILED):
@@ -236,7 +236,7 @@ def refusal_code(code: str, text: str) -> str:
     return next((found for found, pattern in _REFUSALS if re.match(pattern, text)), code)
 
 
-def warnings_about(group: str, warnings: Iterable[str]) -> List[str]:
+def warnings_about(group: str, warnings: Iterable[str]) -> list[str]:
     """Return what an earlier version's check of a configuration has found about one group."""
     prefix = f"group {group}: "
     return [text.removeprefix(prefix) for text in warnings if text.startswith(prefix)]

@@ -4,7 +4,7 @@ A record is kept for every group that is, or may be, active here, and for one th
 What of an online group is ill is restarted here, and told to the leader where that does not help (ills.py).
 """
 from dataclasses import dataclass, field, replace
-from typing import Dict, List, Mapping, Optional, Set, Tuple
+from typing import Mapping, Optional
 
 from sundog.config.diff import affected
 from sundog.config.model import Cluster
@@ -75,15 +75,15 @@ class Agent:
         self.name = name
         self.boot_id = boot_id
         self._cluster = cluster
-        self.local: Dict[str, Local] = {}
+        self.local: dict[str, Local] = {}
         self.active = False                             # something is, or may be, active here
-        self.reports: Tuple[GroupReport, ...] = ()      # what a heartbeat says of it
+        self.reports: tuple[GroupReport, ...] = ()      # what a heartbeat says of it
         self.known = False                              # whether the daemon has said what runs here
         self.unsure = not sure                          # a newer ledger may have more with this boot than ours
-        self._reconciled: Optional[Tuple[Ledger, Tuple[GroupReport, ...], bool, bool]] = None
+        self._reconciled: Optional[tuple[Ledger, tuple[GroupReport, ...], bool, bool]] = None
         self.fenced = False                             # rule 10: this host is to reset itself
         self._ills = Ills(cluster.timing.timeout_s)
-        self._explained: Set[str] = set()               # ill groups: this host has a fault, or a group that they need
+        self._explained: set[str] = set()               # ill groups: this host has a fault, or a group that they need
         self._devices = mirrors.Observations()
 
     def _set(self, group: str, one: Optional[Local]) -> None:
@@ -97,7 +97,7 @@ class Agent:
         self.reports = tuple(kept.get(name) or self._devices.attach(one.report(name))
                              for name, one in sorted(self.local.items()))
 
-    def said(self, ledger: Ledger) -> Tuple[GroupReport, ...]:
+    def said(self, ledger: Ledger) -> tuple[GroupReport, ...]:
         """The reports as they travel: what the leader can read, and without what the ledger has already."""
         reports = tuple(mirrors.without_recorded(one, ledger) for one in self.reports)
         if ledger.format < formats.NEWEST:
@@ -111,7 +111,7 @@ class Agent:
         self._cluster = cluster
         self._reconciled = None
 
-        def replaced(name: str) -> List[str]:
+        def replaced(name: str) -> list[str]:
             return affected(old, cluster, name) if name in old.groups and name in cluster.groups else []
         self._ills.forget_restarts(lambda name, resource: resource in replaced(name))
         for name, one in list(self.local.items()):
@@ -135,7 +135,7 @@ class Agent:
 
     # ---- what happened here
 
-    def assigned(self, ledger: Ledger) -> Dict[str, str]:
+    def assigned(self, ledger: Ledger) -> dict[str, str]:
         """What the ledger has with this boot is taken to be here, whatever SMF says, as `adopt` takes it.
 
         SMF stops nothing whose start has failed: it may be disabled and be there, and the daemon that knew is dead.
@@ -160,7 +160,7 @@ class Agent:
         state = adopted_state(found)
         self._set(group, Local(entry.epoch, state, NO_CAUSE if state == "online" else _FOUND, known=entry.known))
 
-    def activated(self, event: Activated) -> List[Effect]:
+    def activated(self, event: Activated) -> list[Effect]:
         one = self.local.get(event.group)
         if one is None or one.epoch != event.epoch or one.state != "starting":
             return []
@@ -170,7 +170,7 @@ class Agent:
                             self.name)]
         return self._failed(event.group, one, legacy.start_failure_of(event.resource, event.reason))
 
-    def failed(self, now: float, event: GroupFailed, ledger: Ledger) -> List[Effect]:
+    def failed(self, now: float, event: GroupFailed, ledger: Ledger) -> list[Effect]:
         """Where every leader knows what it means, the group stays up until there is a better place for it."""
         one = self.local.get(event.group)
         if one is None or one.state not in _UP:
@@ -181,7 +181,7 @@ class Agent:
             return [self._ill(event.group, finding)]
         return self._failed(event.group, one, finding)
 
-    def identified(self, event: Identified) -> List[Effect]:
+    def identified(self, event: Identified) -> list[Effect]:
         one = self.local.get(event.group)
         if one is None or one.state not in _UP or event.known.items() <= one.known.items():
             return []
@@ -206,19 +206,19 @@ class Agent:
         said = f"{finding.resource} of group {group} is ill on {self.name}: {sentences.check_result(finding)}"
         return Journal("RESOURCE-ILL", "warning", said, group, self.name, finding)
 
-    def fell_ill(self, event: ResourceIll) -> List[Effect]:
+    def fell_ill(self, event: ResourceIll) -> list[Effect]:
         known = event.group in self.local and self._has(event.group, event.resource)
         finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, monitor=event.monitor, detail=event.reason)
         return [self._ill(event.group, finding)] if known and self._ills.fell_ill(event) else []
 
-    def well(self, event: ResourceWell) -> List[Effect]:
+    def well(self, event: ResourceWell) -> list[Effect]:
         if not self._ills.well(event):
             return []
         said = f"{event.resource} of group {event.group} serves again on {self.name}"
         cause = Cause(codes.RECOVERED, resource=event.resource)
         return [Journal("RESOURCE-WELL", "notice", said, event.group, self.name, cause)]
 
-    def restarted(self, now: float, event: Restarted) -> List[Effect]:
+    def restarted(self, now: float, event: Restarted) -> list[Effect]:
         if not self._ills.restarted(now, event, self._cluster.groups.get(event.group)) or event.ok:
             return []
         finding = Cause(codes.RESOURCE_FAILED, resource=event.resource, detail=event.reason)
@@ -242,12 +242,12 @@ class Agent:
         """Is something ill, or was it when it was looked at last?"""
         return self._ills.any or bool(self._explained)
 
-    def tend(self, now: float, ledger: Ledger, may_start: bool) -> List[Effect]:
+    def tend(self, now: float, ledger: Ledger, may_start: bool) -> list[Effect]:
         """Restart what is ill, if start methods would get their permits; and have the leader told."""
         groups = dict.fromkeys([*self._ills.groups, *sorted(self._explained)])
         return [effect for group in groups for effect in self._tend(now, group, ledger, may_start)]
 
-    def _tend(self, now: float, group: str, ledger: Ledger, may_start: bool) -> List[Effect]:
+    def _tend(self, now: float, group: str, ledger: Ledger, may_start: bool) -> list[Effect]:
         one = self.local.get(group)
         entry = ledger.groups.get(group, NEW)
         if one is not None and one.state == KEPT:
@@ -288,7 +288,7 @@ class Agent:
             if group in self._cluster.groups:
                 self._ills.excuse(now, self._cluster.groups[group])
 
-    def _failed(self, group: str, one: Local, finding: Cause) -> List[Effect]:
+    def _failed(self, group: str, one: Local, finding: Cause) -> list[Effect]:
         """Stop what is left of it at once; the leader learns of the failure, then of the stop."""
         self._set(group, Local(one.epoch, "failed", finding))
         reason = sentences.sentence(finding)
@@ -296,7 +296,7 @@ class Agent:
                         finding.recoded(codes.FAILED, self.name)),
                 Deactivate(group, one.epoch, f"it failed: {reason}")]
 
-    def deactivated(self, event: Deactivated) -> List[Effect]:
+    def deactivated(self, event: Deactivated) -> list[Effect]:
         one = self.local.get(event.group)
         if one is None or one.epoch != event.epoch or one.state not in ("stopping", "failed"):
             return []
@@ -317,21 +317,21 @@ class Agent:
 
     # ---- what the ledger wants
 
-    def depose(self, why: str) -> List[Effect]:
+    def depose(self, why: str) -> list[Effect]:
         """This host is to reset itself at once: others may have what is active here, and a stop would write."""
         if self.fenced or not self.active:
             return []
         self.fenced = True
         return [Journal("SELF-FENCING", "error", f"{self.name} resets itself: {why}", "", self.name)]
 
-    def stop_all(self, why: str, doubtful: bool) -> List[Effect]:
+    def stop_all(self, why: str, doubtful: bool) -> list[Effect]:
         """The cluster does not admit this node: it must not run anything. `doubtful`: it may have been paused."""
         if doubtful and self.active:
             return self.depose(f"it was paused, and the cluster does not admit it: {why}")
         return [effect for group, one in list(self.local.items()) if one.state in (*_UP, "stop-failed")
                 for effect in self._stop(group, one.epoch, why)]
 
-    def reconcile(self, ledger: Ledger, may_start: bool, lags: bool = False) -> List[Effect]:
+    def reconcile(self, ledger: Ledger, may_start: bool, lags: bool = False) -> list[Effect]:
         """Bring what is here to what the ledger says. `may_start`: a lease is in hand and the ledger is up to date.
 
         `lags`: another configuration is in force than ours, and on its way. What it changes waits for it: started by
@@ -342,14 +342,14 @@ class Agent:
         if done is not None and done[0] is ledger and done[1] is self.reports and done[2:] == (may_start, lags):
             return []
         self._reconciled = (ledger, self.reports, may_start, lags)
-        effects: List[Effect] = []
+        effects: list[Effect] = []
         for group in {**self.local, **ledger.groups}:
             entry = ledger.groups.get(group, NEW)
             if entry.owner == self.name or group in self.local:
                 effects += self._reconcile(group, entry, may_start, lags)
         return effects
 
-    def _reconcile(self, group: str, entry: GroupEntry, may_start: bool, lags: bool) -> List[Effect]:
+    def _reconcile(self, group: str, entry: GroupEntry, may_start: bool, lags: bool) -> list[Effect]:
         one = self.local.get(group)
         if not entry.is_with(self.name, self.boot_id):
             return self._not_mine(group, one, may_start)
@@ -372,7 +372,7 @@ class Agent:
             return self._stop(group, entry.epoch, entry.why, entry.gentle, entry.cause) if due or retried else []
         return self._stop_failed(group, entry, one)
 
-    def _not_mine(self, group: str, one: Optional[Local], may_start: bool) -> List[Effect]:
+    def _not_mine(self, group: str, one: Optional[Local], may_start: bool) -> list[Effect]:
         if one is None:
             return []
         if one.state == "stopped":
@@ -383,7 +383,7 @@ class Agent:
             return self._fence(group)
         return []
 
-    def _up(self, group: str, entry: GroupEntry, one: Optional[Local], lags: bool) -> List[Effect]:
+    def _up(self, group: str, entry: GroupEntry, one: Optional[Local], lags: bool) -> list[Effect]:
         if one is not None and one.epoch == entry.epoch and one.state == "stop-failed":
             self._set(group, Local(entry.epoch, "failed", one.finding))
             return [Deactivate(group, entry.epoch, "it was found failed")]
@@ -402,20 +402,20 @@ class Agent:
                         self.name, entry.cause),
                 Activate(group, permits.permit(group, self.name, entry))]
 
-    def _stop(self, group: str, epoch: int, why: str, gentle: bool = False, cause: Cause = NO_CAUSE) -> List[Effect]:
+    def _stop(self, group: str, epoch: int, why: str, gentle: bool = False, cause: Cause = NO_CAUSE) -> list[Effect]:
         known = self.local[group].known if gentle else {}
         self._set(group, Local(epoch, "stopping", gentle=gentle, known=known))
         said = f"group {group} stops on {self.name}: {why}"
         return [Journal("GROUP-STOPPING", "notice", said, group, self.name, cause),
                 Deactivate(group, epoch, why, gentle, cause)]
 
-    def _stop_failed(self, group: str, entry: GroupEntry, one: Local) -> List[Effect]:
+    def _stop_failed(self, group: str, entry: GroupEntry, one: Local) -> list[Effect]:
         if entry.state != STOP_FAILED or one.state != "stop-failed" or one.blocked:
             return []
         self._set(group, replace(one, blocked=True))
         return self._fence(group)
 
-    def _fence(self, group: str) -> List[Effect]:
+    def _fence(self, group: str) -> list[Effect]:
         """Rule 10: what does not stop ends with this host, if that is wanted."""
         if not moves.fences(self._cluster.recovery.on_stop_failed):
             return []

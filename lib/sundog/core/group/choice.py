@@ -1,6 +1,6 @@
 """Which of the possible nodes a group gets, and which groups make room for it. Pure."""
 from dataclasses import dataclass, replace
-from typing import List, Optional, Sequence, Tuple
+from typing import Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -18,8 +18,8 @@ _BY_POLICY = {"order": "the first of its nodes that can take it", "spread": "the
 class Choice:
     node: str
     reason: str
-    partners: Tuple[str, ...] = ()      # go there too
-    victims: Tuple[str, ...] = ()       # leave it first
+    partners: tuple[str, ...] = ()      # go there too
+    victims: tuple[str, ...] = ()       # leave it first
 
 
 def ranked(group: Group, nodes: Nodes, ledger: Ledger) -> Sequence[str]:
@@ -93,7 +93,7 @@ def _may_disturb(group: Group, load: Load) -> bool:
     return not entry.reconfigured and len(recovery.blamed(entry)) < 2
 
 
-def _fit(party: List[Group], order: Sequence[str], reason: str, nodes: Nodes, load: Load,
+def _fit(party: list[Group], order: Sequence[str], reason: str, nodes: Nodes, load: Load,
          ledger: Ledger) -> Optional[Choice]:
     """The first node with room for all of the party; else the one where making room costs least."""
     group = party[0]
@@ -123,7 +123,7 @@ def _fit(party: List[Group], order: Sequence[str], reason: str, nodes: Nodes, lo
     return min(options, key=lambda one: _cost(one, load)) if options else None
 
 
-def _cost(option: Choice, load: Load) -> List[int]:
+def _cost(option: Choice, load: Load) -> list[int]:
     """Compared as lists: the highest priority that suffers decides, then the next."""
     return sorted((load.groups[name].rules.priority for name in option.victims if not load.leaves(name, option.node)),
                   reverse=True)

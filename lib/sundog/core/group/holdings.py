@@ -6,7 +6,7 @@ A running group whose resources change holds both the old and the new things, un
 the new configuration. An owner takes a configuration only after it has stopped what that changes or removes.
 """
 from dataclasses import replace
-from typing import Dict, Iterable, Mapping, Optional, Set, Tuple
+from typing import Iterable, Mapping, Optional
 
 from sundog.config.diff import Diff
 from sundog.config.model import Cluster, Group
@@ -26,14 +26,14 @@ def changes(groups: Iterable[str], ledger: Ledger) -> Ledger:
     return ledger
 
 
-def live(change: Diff, new: Cluster, ledger: Ledger) -> Dict[str, Tuple[str, ...]]:
+def live(change: Diff, new: Cluster, ledger: Ledger) -> dict[str, tuple[str, ...]]:
     """The groups that stay online during the change, each with all that it holds afterwards: Ask.extends."""
     partial = [name for name in change.partial if ledger.format >= formats.THIRD
                and ledger.groups.get(name, NEW).owner in new.groups[name].nodes]
     return extensible({name: new.groups[name].holds for name in (*change.extended, *partial)}, ledger)
 
 
-def extensible(wanted: Mapping[str, Tuple[str, ...]], ledger: Ledger) -> Dict[str, Tuple[str, ...]]:
+def extensible(wanted: Mapping[str, tuple[str, ...]], ledger: Ledger) -> dict[str, tuple[str, ...]]:
     """Those of the groups that may come to hold these things while they run.
 
     The ledger must know no added thing with another group: only an offline group inherits its GUID and its force.
@@ -47,7 +47,7 @@ def extensible(wanted: Mapping[str, Tuple[str, ...]], ledger: Ledger) -> Dict[st
             and (may_release or online[name] <= set(holds))}
 
 
-def extended(groups: Mapping[str, Tuple[str, ...]], ledger: Ledger) -> Ledger:
+def extended(groups: Mapping[str, tuple[str, ...]], ledger: Ledger) -> Ledger:
     """The ledger names what is added before any owner starts it, so that no other group gets it."""
     for name, holds in groups.items():
         entry = ledger.groups[name]
@@ -78,11 +78,11 @@ def released(name: str, beat: Beat, cluster: Cluster, ledger: Ledger) -> GroupEn
     return _without_records(replace(entry, holds=group.holds), gone - _configured(cluster))
 
 
-def _configured(cluster: Cluster) -> Set[str]:
+def _configured(cluster: Cluster) -> set[str]:
     return {thing for group in cluster.groups.values() for thing in group.holds}
 
 
-def _without_records(entry: GroupEntry, things: Set[str]) -> GroupEntry:
+def _without_records(entry: GroupEntry, things: set[str]) -> GroupEntry:
     return replace(entry, known={thing: told for thing, told in entry.known.items() if thing not in things},
                    devices={thing: record for thing, record in entry.devices.items() if thing not in things})
 

@@ -5,7 +5,7 @@ itself. What that does not help, or not any more, the leader is told (GroupRepor
 While it stays the restarts go on as they age. Instants: this node's clock, seconds; each run of the daemon begins anew.
 """
 from dataclasses import dataclass, replace
-from typing import AbstractSet, Callable, Dict, List, NamedTuple, Optional, Set, Tuple
+from typing import AbstractSet, Callable, NamedTuple, Optional
 
 from sundog.config.model import Group, Resource, Steps
 from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, Cause
@@ -47,18 +47,18 @@ class Ills:
 
     def __init__(self, patience_s: float) -> None:
         self._patience_s = patience_s
-        self._ills: Dict[str, Dict[str, Ill]] = {}              # group -> resource
-        self._restarts: Dict[Tuple[str, str], List[float]] = {}
-        self._uncured: Dict[Tuple[str, str], int] = {}          # found ill and not yet well: its restarts since
-        self._busy: Dict[str, str] = {}                         # group -> the resource that is being restarted
-        self._told: Set[str] = set()                            # groups of which the leader knows something ill
+        self._ills: dict[str, dict[str, Ill]] = {}              # group -> resource
+        self._restarts: dict[tuple[str, str], list[float]] = {}
+        self._uncured: dict[tuple[str, str], int] = {}          # found ill and not yet well: its restarts since
+        self._busy: dict[str, str] = {}                         # group -> the resource that is being restarted
+        self._told: set[str] = set()                            # groups of which the leader knows something ill
 
     @property
     def any(self) -> bool:
         return bool(self._ills or self._told or self._uncured)
 
     @property
-    def groups(self) -> List[str]:
+    def groups(self) -> list[str]:
         """Those that have something ill, or had when they were looked at last."""
         return list(dict.fromkeys([*self._ills, *self._told, *(group for group, _ in self._uncured)]))
 
@@ -103,7 +103,7 @@ class Ills:
             ills[event.resource] = replace(ills[event.resource], restart_error=event.reason)
         return True
 
-    def host_faults(self, group: str) -> List[str]:
+    def host_faults(self, group: str) -> list[str]:
         """The resources whose health check says that it is this host that cannot: a restart does not help them."""
         return [name for name, ill in self._ills.get(group, {}).items() if ill.cure != RESTART]
 
@@ -128,7 +128,7 @@ class Ills:
         young.append(now)
         return True
 
-    def _recent_restarts(self, now: float, of: Tuple[str, str], steps: Steps) -> List[float]:
+    def _recent_restarts(self, now: float, of: tuple[str, str], steps: Steps) -> list[float]:
         """Forget the restarts that are older than the window, and return the list that is kept."""
         self._restarts[of] = [at for at in self._restarts.get(of, ()) if now < at + steps.restart_window_s]
         return self._restarts[of]
@@ -203,9 +203,9 @@ class Ills:
 _WEIGHT = {WAIT: 0, RESTART: 1, MOVE: 2, RESET: 3}
 
 
-def needed(group: Group, resource: Resource) -> Set[str]:
+def needed(group: Group, resource: Resource) -> set[str]:
     """What a resource needs, also by way of others."""
-    found: Set[str] = set()
+    found: set[str] = set()
     names = list(resource.needs)
     while names:
         name = names.pop()

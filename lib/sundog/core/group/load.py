@@ -2,7 +2,7 @@
 
 A group counts on its owner until its stop is confirmed. It also counts on the node that it is on its way to.
 """
-from typing import Collection, Dict, Iterable, List, Mapping, Optional, Sequence, Set, Tuple
+from typing import Collection, Iterable, Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
@@ -26,16 +26,16 @@ class Load:
     def __init__(self, cluster: Cluster) -> None:
         self.groups = cluster.groups
         self.capacity = {name: node.capacity for name, node in cluster.nodes.items()}
-        self.on: Dict[str, Set[str]] = {name: set() for name in cluster.nodes}
-        self.used: Dict[str, Dict[str, float]] = {name: {} for name in cluster.nodes}
+        self.on: dict[str, set[str]] = {name: set() for name in cluster.nodes}
+        self.used: dict[str, dict[str, float]] = {name: {} for name in cluster.nodes}
         self.shares = dict.fromkeys(cluster.nodes, 0.0)
         self.counts = dict.fromkeys(cluster.nodes, 0)
         self.starting = dict.fromkeys(cluster.nodes, 0)
         self.failures = dict.fromkeys(cluster.nodes, 0)
-        self.entries: Dict[str, GroupEntry] = dict.fromkeys(cluster.groups, NEW)
+        self.entries: dict[str, GroupEntry] = dict.fromkeys(cluster.groups, NEW)
         self._followed: Mapping[str, GroupEntry] = self.entries
-        self._yielding: Dict[str, Dict[int, List[str]]] = {}
-        self._whole: Dict[str, float] = {}
+        self._yielding: dict[str, dict[int, list[str]]] = {}
+        self._whole: dict[str, float] = {}
 
     def follow(self, entries: Mapping[str, GroupEntry]) -> "Load":
         """Bring the index up to date with a ledger's groups."""
@@ -89,7 +89,7 @@ class Load:
             self._whole[unit] = sum(group.rules.uses.get(unit, 0.0) for group in self.groups.values())
         return self._whole[unit]
 
-    def using(self, node: str, coming: Iterable[Group] = (), going: Iterable[str] = ()) -> Dict[str, float]:
+    def using(self, node: str, coming: Iterable[Group] = (), going: Iterable[str] = ()) -> dict[str, float]:
         """What would be in use there."""
         used = dict(self.used[node])
         here = self.on[node]
@@ -110,11 +110,11 @@ class Load:
                 return f"too little {unit} is free"
         return None
 
-    def _spare(self, coming: Sequence[Group], node: str, going: Collection[str]) -> Dict[str, float]:
+    def _spare(self, coming: Sequence[Group], node: str, going: Collection[str]) -> dict[str, float]:
         """What would be left of each limited unit that the coming groups use."""
         capacity = self.capacity[node]
         used = self.used[node]
-        spare: Dict[str, float] = {}
+        spare: dict[str, float] = {}
         for group in coming:
             counted = group.name in self.on[node]
             for unit, amount in group.rules.uses.items():
@@ -126,7 +126,7 @@ class Load:
                     spare[unit] += amount
         return spare
 
-    def victims(self, coming: Sequence[Group], node: str, may_stop: Collection[str]) -> Optional[List[str]]:
+    def victims(self, coming: Sequence[Group], node: str, may_stop: Collection[str]) -> Optional[list[str]]:
         """The groups that have to leave the node so that these fit; None if that cannot be done.
 
         Groups that stop anyway go first, then those of the lowest priority. None is named without need.
@@ -145,7 +145,7 @@ class Load:
                 spare = if_it_stays
         return going
 
-    def yielding(self, node: str, priority: int) -> List[str]:
+    def yielding(self, node: str, priority: int) -> list[str]:
         """The groups there that leave anyway, or have a lower priority and can be stopped."""
         known = self._yielding.setdefault(node, {})
         if priority not in known:
@@ -153,7 +153,7 @@ class Load:
                 self.groups[name].rules.priority < priority and self.entries[name].state != STOP_FAILED)]
         return known[priority]
 
-    def _worth(self, name: str, node: str) -> Tuple[bool, int, str]:
+    def _worth(self, name: str, node: str) -> tuple[bool, int, str]:
         return not self.leaves(name, node), self.groups[name].rules.priority, name
 
     def leaves(self, name: str, node: str) -> bool:

@@ -1,6 +1,6 @@
 """How the current devices of a pool get from its owner into the ledger (rule 15; staleness.py works them out)."""
 from dataclasses import replace
-from typing import Dict, Mapping, Tuple
+from typing import Mapping
 
 from sundog.core.ledger import devices
 from sundog.core.ledger.devices import PoolDevices
@@ -18,7 +18,7 @@ class Observations:
     """What this node has last found out about its own pools. It goes with every report of that epoch."""
 
     def __init__(self) -> None:
-        self._groups: Dict[str, Tuple[int, Mapping[str, PoolDevices]]] = {}
+        self._groups: dict[str, tuple[int, Mapping[str, PoolDevices]]] = {}
 
     def add(self, event: DevicesChecked) -> bool:
         """Is it news?"""

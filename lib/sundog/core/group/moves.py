@@ -1,6 +1,6 @@
 """A group's way through the ledger: stop, confirmed by the owner, then start (rules 6 and 10). Pure."""
 from dataclasses import replace
-from typing import Dict, Mapping, Optional, Tuple
+from typing import Mapping, Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -31,7 +31,7 @@ def stop(entry: GroupEntry, cause: Cause, target: Optional[str] = None, gentle: 
     return replace(entry, target=target)
 
 
-def start(entry: GroupEntry, node: str, boot_id: str, causes: Causes, holds: Tuple[str, ...]) -> GroupEntry:
+def start(entry: GroupEntry, node: str, boot_id: str, causes: Causes, holds: tuple[str, ...]) -> GroupEntry:
     """Assign an offline group to a node, under a new epoch."""
     return replace(entry, state=STARTING, owner=node, epoch=entry.epoch + 1, boot_id=boot_id, target=None,
                    holds=holds).because(*causes)
@@ -56,7 +56,7 @@ def free(entry: GroupEntry, loss: Cause) -> GroupEntry:
     return replace(entry, state=OFFLINE, force=True).because(*whys.after_loss(entry, loss))
 
 
-def news(entry: GroupEntry, known: Mapping[str, str]) -> Dict[str, str]:
+def news(entry: GroupEntry, known: Mapping[str, str]) -> dict[str, str]:
     """What of `known` the ledger lacks. Of a zone it is what it needs of a host, which changes with its updates; of a
     program where it is, which changes when somebody moves it; of a pool its GUID, which `zpool reguid` changes where it
     is online, and nothing else does: a start takes no pool of another."""

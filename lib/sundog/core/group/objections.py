@@ -3,7 +3,7 @@
 Order of tests: may it run there, has it failed there, is the node up and fit, do other groups allow it, is there room.
 """
 from dataclasses import dataclass, field
-from typing import List, Mapping, Optional, Sequence
+from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Group
 from sundog.core.cause import codes, sentences
@@ -71,7 +71,7 @@ def by_others(group: Group, node: str, nodes: Nodes, ledger: Ledger) -> Optional
     return lacking(group, ledger) or cannot_follow(away, node, nodes, ledger) or load.objection([group, *away], node)
 
 
-def placed_partners(group: Group, load: Load, ledger: Ledger) -> List[Group]:
+def placed_partners(group: Group, load: Load, ledger: Ledger) -> list[Group]:
     """The groups of its `together` that are on a node and not about to leave it."""
     return [load.groups[name] for name in group.rules.together
             if load.entries[name].state != OFFLINE and not _departs(load.entries[name], ledger)]
@@ -98,7 +98,7 @@ def lacking(group: Group, ledger: Ledger, placed_with: Sequence[str] = ()) -> Op
     return None
 
 
-def awaited(group: Group, ledger: Ledger) -> List[str]:
+def awaited(group: Group, ledger: Ledger) -> list[str]:
     """The groups that have to come online, or to leave their node, before this one starts."""
     if not (group.rules.after or group.rules.together):
         return []

@@ -1,5 +1,5 @@
 """The right to start a group here, now (rule 7)."""
-from typing import Callable, List, Optional, Tuple
+from typing import Callable, Optional
 
 from sundog.core.group import mirrors
 from sundog.core.ledger.effects import AnswerPermit, Effect, Journal, Permit
@@ -38,17 +38,17 @@ class Applicants:
         self._node = node
         self._boot_id = boot_id
         self._patience_s = patience_s
-        self._asked: List[Tuple[float, PermitAsked]] = []
+        self._asked: list[tuple[float, PermitAsked]] = []
 
     def ask(self, now: float, event: PermitAsked) -> None:
         self._asked.append((now + self._patience_s, event))
 
     def answers(self, now: float, ledger: Ledger, lease_until: Optional[float],
-                stopping: Callable[[str], bool]) -> List[Effect]:
+                stopping: Callable[[str], bool]) -> list[Effect]:
         """What can be said now. `lease_until`: None, when there has been no lease yet for this ledger."""
         asked = self._asked
         self._asked = []
-        effects: List[Effect] = []
+        effects: list[Effect] = []
         for patient_until, event in asked:
             entry = ledger.groups.get(event.group, GroupEntry())
             stops = stopping(event.group)

@@ -3,7 +3,7 @@
 This is the answer for one group, node by node. objections.py has the tests, choice.py the preference.
 """
 from dataclasses import dataclass, replace
-from typing import Dict, Iterable, List, Mapping, Optional, Tuple
+from typing import Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause.cutting import joined
@@ -30,22 +30,22 @@ class Candidate:
 @dataclass(frozen=True)
 class Placement:
     node: Optional[str]                 # None: nowhere, and every candidate says why
-    candidates: Tuple[Candidate, ...]
+    candidates: tuple[Candidate, ...]
 
     @property
-    def verdicts(self) -> Dict[str, str]:
+    def verdicts(self) -> dict[str, str]:
         return {one.node: " ".join(one.verdict.split()) for one in self.candidates}
 
     @property
     def reasons(self) -> str:
         """One line for the ledger, those of one verdict together."""
-        nodes: Dict[str, List[str]] = {}
+        nodes: dict[str, list[str]] = {}
         for one in self.candidates:
             nodes.setdefault(one.verdict, []).append(one.node)
         return joined([f"{', '.join(names)}: {verdict}" for verdict, names in nodes.items()])
 
 
-def as_it_is(candidates: Iterable[Candidate], entry: GroupEntry) -> List[Candidate]:
+def as_it_is(candidates: Iterable[Candidate], entry: GroupEntry) -> list[Candidate]:
     """The verdicts beside what the group does: "chosen" is the node that has it or gets it, and not a better one."""
     stays = entry.state in (STARTING, ONLINE)
     if not stays and entry.wanted == ONLINE:
@@ -75,12 +75,12 @@ def judged(group: Group, home: Optional[str], nodes: Nodes, ledger: Ledger, fits
         for node in group.nodes))
 
 
-def others(group: Group, nodes: Nodes, ledger: Ledger) -> List[str]:
+def others(group: Group, nodes: Nodes, ledger: Ledger) -> list[str]:
     """Where a running group might move to, the best first."""
     return [node for node in choice.ranked(group, nodes, ledger) if node != ledger.groups[group.name].owner]
 
 
-def alone(groups: Iterable[Group], nodes: Nodes, ledger: Ledger) -> Dict[str, str]:
+def alone(groups: Iterable[Group], nodes: Nodes, ledger: Ledger) -> dict[str, str]:
     """Groups that run, and that no other of their nodes could take now, with the reasons."""
     found = {}
     for group in groups:
@@ -115,11 +115,11 @@ def once_more(group: Group, nodes: Nodes, ledger: Ledger) -> Optional[str]:
     return next((one.node for one in entry.failures if objection(group, one.node, nodes, forgiven) is None), None)
 
 
-def smallest_first(groups: Iterable[Group], node: str, cluster: Cluster) -> List[Group]:
+def smallest_first(groups: Iterable[Group], node: str, cluster: Cluster) -> list[Group]:
     """The order of a drain: by the part of the node that a group uses, then by its resources. Partners count too."""
     load = Load(cluster)
 
-    def size(group: Group) -> Tuple[float, int, str]:
+    def size(group: Group) -> tuple[float, int, str]:
         party = [group, *(cluster.groups[name] for name in group.rules.together)]
         return load.share(node, load.using(node, party)), sum(len(one.resources) for one in party), group.name
     return sorted(groups, key=size)

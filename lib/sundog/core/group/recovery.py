@@ -1,6 +1,6 @@
 """A group that failed on a node is not placed there again for a while (rule 13). Seconds of the leader's clock."""
 from dataclasses import replace
-from typing import Dict, List, Optional, Tuple
+from typing import Optional
 
 from sundog.config.model import Group, Resource, Steps
 from sundog.core.cause.codes import NO_CAUSE, RESOURCE_FAILED, Cause
@@ -14,7 +14,7 @@ _LONGEST_REASON = 100
 #: Characters of the details of all failures in a ledger. With more, 500 groups would not fit into a slot of a disk.
 _ROOM_FOR_DETAILS = 20_000
 _LOOKS = 2                              # of the longest kind, within which a restarted resource is found ill again
-Learned = Dict[Tuple[str, str, int], float]     # (group, node, count) -> when this leader learned of the failure
+Learned = dict[tuple[str, str, int], float]     # (group, node, count) -> when this leader learned of the failure
 
 
 def objection(group: str, node: str, entry: GroupEntry) -> Optional[str]:
@@ -27,7 +27,7 @@ def objection(group: str, node: str, entry: GroupEntry) -> Optional[str]:
     return f"failed here {times}{why}; cleared by 'sundog group clear {group}'"
 
 
-def blamed(entry: GroupEntry) -> List[Failure]:
+def blamed(entry: GroupEntry) -> list[Failure]:
     """The failures that count against the group's budgets: those that nothing outside it explains."""
     return [one for one in entry.failures if one.cause not in causes.EXPLAINED]
 
@@ -83,7 +83,7 @@ def _without_detail(failure: Failure) -> Failure:
     return failure if failure.finding == finding else replace(failure, stored_finding=finding).with_sentence()
 
 
-def last_resort(group: Group, entry: GroupEntry) -> List[str]:
+def last_resort(group: Group, entry: GroupEntry) -> list[str]:
     """Where it was online, though not well, the latest first: better than nowhere. Once each (rule 13)."""
     return [one.node for one in reversed(entry.failures) if one.ran and one.count == 1 and one.node in group.nodes]
 

@@ -7,19 +7,19 @@ complaint, because only the other half knows of them. So the owner works out whi
 Both work on one top-level vdev at a time. A set of devices covers a vdev if ZFS could read all data from it: one
 device of a mirror, or all but `parity` devices of a raidz.
 """
-from typing import Callable, Collection, Dict, FrozenSet, Iterable, List, NamedTuple, Sequence, Tuple, TypeVar
+from typing import Callable, Collection, Iterable, NamedTuple, Sequence, TypeVar
 
 from sundog.core.ledger.devices import Tags, join_tags, tag, tags_of
 
 Item = TypeVar("Item")
 #: An uberblock: its transaction group, and a checksum of the data that it points to.
-Uberblock = Tuple[int, int]
+Uberblock = tuple[int, int]
 
 
 class Vdev(NamedTuple):
     """A device, or a mirror, raidz, spare or replacing vdev. `parity` is 0 for all but raidz."""
     guid: int
-    children: Tuple["Vdev", ...] = ()
+    children: tuple["Vdev", ...] = ()
     parity: int = 0
 
 
@@ -31,7 +31,7 @@ class Label(NamedTuple):
     guid: int
     vdev: int                           # the id of the top-level vdev
     tree: Vdev
-    uberblocks: FrozenSet[Uberblock]
+    uberblocks: frozenset[Uberblock]
     written_at: int                     # seconds since 1970
 
     @property
@@ -49,12 +49,12 @@ class DeviceState(NamedTuple):
 
 class Verdict(NamedTuple):
     """The pool may be imported from `usable` unless something is `stale` or `diverged`."""
-    usable: Tuple[Label, ...]
-    stale: Tuple[Label, ...]            # all that is visible of vdevs which the current devices do not cover
-    diverged: Tuple[Label, ...]         # not current, but ZFS would prefer them to the current devices
+    usable: tuple[Label, ...]
+    stale: tuple[Label, ...]            # all that is visible of vdevs which the current devices do not cover
+    diverged: tuple[Label, ...]         # not current, but ZFS would prefer them to the current devices
 
 
-def leaves(vdev: Vdev) -> List[int]:
+def leaves(vdev: Vdev) -> list[int]:
     return [guid for child in vdev.children for guid in leaves(child)] if vdev.children else [vdev.guid]
 
 
@@ -69,14 +69,14 @@ def newest(labels: Iterable[Label]) -> Label:
     return max(labels, key=lambda label: label.head)
 
 
-def _by_vdev(items: Iterable[Item], vdev_of: Callable[[Item], int]) -> Dict[int, List[Item]]:
-    grouped: Dict[int, List[Item]] = {}
+def _by_vdev(items: Iterable[Item], vdev_of: Callable[[Item], int]) -> dict[int, list[Item]]:
+    grouped: dict[int, list[Item]] = {}
     for item in items:
         grouped.setdefault(vdev_of(item), []).append(item)
     return grouped
 
 
-def _updated(tags: Tags, changes: Dict[int, str]) -> Tags:
+def _updated(tags: Tags, changes: dict[int, str]) -> Tags:
     merged = {**dict(enumerate(tags)), **changes}
     return tuple(merged.get(vdev, "") for vdev in range(max(merged, default=-1) + 1))
 
@@ -94,7 +94,7 @@ def current_devices(previous: Tags, devices: Sequence[DeviceState]) -> Tags:
     return _updated(previous, changes)
 
 
-def _current_of_vdev(previous: Collection[str], states: Sequence[DeviceState]) -> List[int]:
+def _current_of_vdev(previous: Collection[str], states: Sequence[DeviceState]) -> list[int]:
     """Choose the most trustworthy set that covers the vdev: the pool goes on, so its writes are somewhere."""
     def was_current(state: DeviceState) -> bool:
         return not previous or tag(state.label.guid) in previous
@@ -122,9 +122,9 @@ def is_current(label: Label, tags: Collection[str]) -> bool:
 
 def judge(current: Tags, labels: Sequence[Label]) -> Verdict:
     """Judge the visible devices of one pool. A vdev with too few of them, none stale, is left for ZFS to refuse."""
-    usable: List[Label] = []
-    stale: List[Label] = []
-    diverged: List[Label] = []
+    usable: list[Label] = []
+    stale: list[Label] = []
+    diverged: list[Label] = []
     for vdev, visible in _by_vdev(labels, lambda label: label.vdev).items():
         tags = tags_of(current, vdev)
         good = [label for label in visible if not tags or is_current(label, tags)]
@@ -159,7 +159,7 @@ def accepting(current: Tags, verdict: Verdict) -> Tags:
     return _updated(current, {vdev: join_tags(label.guid for label in usable[vdev]) for vdev in stale})
 
 
-def abandoned(verdict: Verdict) -> List[int]:
+def abandoned(verdict: Verdict) -> list[int]:
     """The GUIDs of the missing devices beside the stale ones. After an accepted loss they hold another history."""
     present = {label.guid for label in verdict.usable}
     trees = [newest(labels).tree for labels in _by_vdev(verdict.stale, lambda label: label.vdev).values()]

@@ -8,7 +8,7 @@ The leader keeps a departure in memory only, and only while the request is repea
 coordinator dies, the node takes groups and votes again, because the configuration still says so.
 """
 from dataclasses import replace
-from typing import Dict, List, Optional, Sequence, Tuple
+from typing import Optional, Sequence
 
 from sundog.core.cause import codes
 from sundog.core.group import placement
@@ -29,18 +29,18 @@ _EXPIRES_AFTER_S = 15.0
 _LEAVES = "it leaves the cluster"
 
 
-def current(view: View, ledger: Ledger) -> Dict[str, Departure]:
+def current(view: View, ledger: Ledger) -> dict[str, Departure]:
     """Return the departures that are still being asked for, by node."""
     return {node: one for node, one in view.departures.items()
             if one.config_version == ledger.config_version and view.now < one.asked_at + _EXPIRES_AFTER_S}
 
 
-def away(view: View, ledger: Ledger) -> Dict[str, str]:
+def away(view: View, ledger: Ledger) -> dict[str, str]:
     """Node -> why it takes no group, for placement."""
     return dict.fromkeys(current(view, ledger), _LEAVES)
 
 
-def wanted_voters(view: View, ledger: Ledger) -> Tuple[str, ...]:
+def wanted_voters(view: View, ledger: Ledger) -> tuple[str, ...]:
     """Return the voters of the configuration, without the departing nodes that are empty."""
     empty = [node for node, one in current(view, ledger).items() if one.empty]
     return tuple(name for name in voters.wanted(view.cluster) if name not in empty)
@@ -120,7 +120,7 @@ def _vote_obstacle(ask: Ask, going: Sequence[str], view: View, ledger: Ledger,
     return None if final.ok else final
 
 
-def _group_obstacle(moving: List[str], view: View, staying: placement.Nodes, ledger: Ledger) -> Optional[Outcome]:
+def _group_obstacle(moving: list[str], view: View, staying: placement.Nodes, ledger: Ledger) -> Optional[Outcome]:
     for name in moving:
         entry = ledger.groups[name]
         group = view.cluster.groups.get(name)

@@ -4,7 +4,6 @@ The ledger says so before failfast is disarmed, and until a later run has armed 
 clock frees those groups (fencing.py); docs/safety.md has the argument.
 """
 from dataclasses import replace
-from typing import Tuple
 
 from sundog.core.lead.requests import Outcome
 from sundog.core.ledger.frames import Ask
@@ -18,7 +17,7 @@ ATTACH = "attach"
 OPS = (DETACH, ATTACH)
 
 
-def words(incarnation: int) -> Tuple[str, ...]:
+def words(incarnation: int) -> tuple[str, ...]:
     """As a request carries the run of the coordinator that asks."""
     return (str(incarnation),)
 

@@ -1,6 +1,6 @@
 """What the leader plans from, and what a plan is made of."""
 from dataclasses import dataclass, field
-from typing import Dict, List, Mapping, Optional, Set, Tuple
+from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.group.load import Load
@@ -21,7 +21,7 @@ class Departure:
     """A node that is being removed from the cluster (departure.py)."""
     config_version: int
     asked_at: float
-    groups: Tuple[str, ...]             # those that it has had since the removal began
+    groups: tuple[str, ...]             # those that it has had since the removal began
     empty: bool = False                 # all of them run elsewhere, so its vote is taken
     blocked_at: Optional[float] = None  # since when something prevents the removal
 
@@ -42,14 +42,14 @@ class View:
     tours: Holdups = field(default_factory=Holdups)                 # of groups that have moved since they were ill
     retries: Holdups = field(default_factory=Holdups)               # of groups that have failed on all their nodes
     #: Groups that an operator has put where they are: the epoch, and when this leader first saw it.
-    chosen: Dict[str, Tuple[int, float]] = field(default_factory=dict)
+    chosen: dict[str, tuple[int, float]] = field(default_factory=dict)
     configured_s: float = 0.0           # timing.timeout of the configuration; `cluster` has the one in force
     retimed_at: float = 0.0             # since when this leader knows the ledger's time-outs to be chosen
     cold_start: ColdStart = field(default_factory=ColdStart)
     #: The inputs of the last placement that changed nothing.
-    in_vain: List[object] = field(default_factory=list)
+    in_vain: list[object] = field(default_factory=list)
     load: Optional[Load] = None         # of `cluster`, kept from plan to plan
-    departures: Dict[str, Departure] = field(default_factory=dict)  # by node, kept from plan to plan
+    departures: dict[str, Departure] = field(default_factory=dict)  # by node, kept from plan to plan
     evidence: Stopwatch = field(default_factory=Stopwatch)          # that the cause of a failure is gone
     repaired: Stopwatch = field(default_factory=Stopwatch)          # (group, node) whose failure was cleared for that
 
@@ -63,17 +63,17 @@ class Draft:
     """A ledger in the making, and what is to be said. `wake_at`: when time alone may change the plan."""
     ledger: Ledger
     wake_at: float = float("inf")
-    said: List[Effect] = field(default_factory=list)                # at once
-    answers: List[Tuple[str, Told]] = field(default_factory=list)   # when the change is chosen: node, answer
-    fences: List[Fence] = field(default_factory=list)               # at once
-    confirmed: Dict[Key, str] = field(default_factory=dict)             # an operator says that these boots are over
-    refuted: Dict[Key, str] = field(default_factory=dict)           # boots that are not over, though it was said
-    ordered: Set[Key] = field(default_factory=set)                  # an operator wants these boots fenced
-    held_up: Set[str] = field(default_factory=set)                  # groups that go on, though they were to stop
-    relieved: Set[str] = field(default_factory=set)                 # groups that move since they are ill (relief.tour)
-    failed: Set[str] = field(default_factory=set)                   # groups that wait, as they have failed everywhere
-    windows: Set[str] = field(default_factory=set)                  # groups whose failback window is open
-    vacated: Set[str] = field(default_factory=set)                  # nodes that are about to leave the cluster
+    said: list[Effect] = field(default_factory=list)                # at once
+    answers: list[tuple[str, Told]] = field(default_factory=list)   # when the change is chosen: node, answer
+    fences: list[Fence] = field(default_factory=list)               # at once
+    confirmed: dict[Key, str] = field(default_factory=dict)             # an operator says that these boots are over
+    refuted: dict[Key, str] = field(default_factory=dict)           # boots that are not over, though it was said
+    ordered: set[Key] = field(default_factory=set)                  # an operator wants these boots fenced
+    held_up: set[str] = field(default_factory=set)                  # groups that go on, though they were to stop
+    relieved: set[str] = field(default_factory=set)                 # groups that move since they are ill (relief.tour)
+    failed: set[str] = field(default_factory=set)                   # groups that wait, as they have failed everywhere
+    windows: set[str] = field(default_factory=set)                  # groups whose failback window is open
+    vacated: set[str] = field(default_factory=set)                  # nodes that are about to leave the cluster
     waits: str = ""                                                 # why a change of the voters waits
     behind: str = ""                                                # nodes that may not know the newest format
 

@@ -3,7 +3,7 @@
 The core has no wall clock. While a window is open, the leader's daemon sends the request WINDOW (daemon/windows.py).
 """
 from dataclasses import replace
-from typing import Optional, Tuple
+from typing import Optional
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
@@ -17,7 +17,7 @@ WINDOW = "failback-window"
 _HOME_AFTER = 10                        # L for which a preferred node is up before a group goes home to it
 
 
-def preferred(group: Group, owner: Optional[str]) -> Tuple[str, ...]:
+def preferred(group: Group, owner: Optional[str]) -> tuple[str, ...]:
     """The nodes that the group would go back to from `owner`."""
     return group.nodes[:group.nodes.index(owner)] if group.failback != "manual" and owner in group.nodes else ()
 

@@ -2,7 +2,7 @@
 
 A deposed node keeps its groups in the ledger until its boot is over, where the fence is required.
 """
-from typing import Optional, Tuple
+from typing import Optional
 
 from sundog.config.model import Cluster
 from sundog.core.cause import codes, sentences
@@ -157,7 +157,7 @@ def _of_deposed(view: View, draft: Draft, node: str, member: Member, said: Optio
 
 
 def _end_of(view: View, ledger: Ledger, node: str, member: Member, said: Optional[str],
-            stops: bool) -> Tuple[Optional[Cause], Cause]:
+            stops: bool) -> tuple[Optional[Cause], Cause]:
     """What keeps a deposed boot from being over, or None, and why it is. `stops`: a later one says what it stops."""
     course = view.proofs.course(node, member.boot_id)
     beat = view.peers.peers[node].beat if stops else None

@@ -6,7 +6,7 @@ leader, it frees the groups of the lost nodes when their leases must be over, an
 that answers again.
 """
 from dataclasses import dataclass, replace
-from typing import Dict, Mapping, Optional, Sequence, Tuple
+from typing import Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster
 from sundog.core.group import holdings
@@ -59,7 +59,7 @@ class Objection:
     seconds: float = 0.0                # until the cause is over, where that is known
 
 
-def newest(survivors: Sequence[Survivor]) -> Tuple[Ledger, str]:
+def newest(survivors: Sequence[Survivor]) -> tuple[Ledger, str]:
     """Rule 16: the ledger to go on from, and the survivor that has it.
 
     A ledger that was accepted may have been chosen and acted on, though no survivor has learned that.
@@ -71,11 +71,11 @@ def newest(survivors: Sequence[Survivor]) -> Tuple[Ledger, str]:
     return block.ledger, next(one.node for one in survivors if one.block is block)
 
 
-def _age(ledger: Ledger) -> Tuple[int, int]:
+def _age(ledger: Ledger) -> tuple[int, int]:
     return ledger.generation, ledger.version
 
 
-def lost_nodes(cluster: Cluster, ledger: Ledger, survivors: Sequence[Survivor]) -> Tuple[str, ...]:
+def lost_nodes(cluster: Cluster, ledger: Ledger, survivors: Sequence[Survivor]) -> tuple[str, ...]:
     return tuple(sorted({*cluster.nodes, *ledger.members} - {one.node for one in survivors}))
 
 
@@ -142,7 +142,7 @@ def _with_known_configuration(ledger: Ledger, survivors: Sequence[Survivor]) -> 
 
 def _with_forced_imports(cluster: Cluster, ledger: Ledger, survivors: Mapping[str, Survivor]) -> Ledger:
     """The lost side may have started any group since, so every pool may still bear the hostid of a lost node."""
-    entries: Dict[str, GroupEntry] = {}
+    entries: dict[str, GroupEntry] = {}
     for name in sorted({*cluster.groups, *(name for name, entry in ledger.groups.items() if entry.holds)}):
         entry = ledger.groups.get(name, GroupEntry(wanted=whole.wanted(ledger)))
         owner = survivors.get(entry.owner or "")
@@ -152,7 +152,7 @@ def _with_forced_imports(cluster: Cluster, ledger: Ledger, survivors: Mapping[st
     return ledger.with_groups(entries)
 
 
-def _voters(cluster: Cluster, ledger: Ledger, survivors: Sequence[Survivor]) -> Dict[str, str]:
+def _voters(cluster: Cluster, ledger: Ledger, survivors: Sequence[Survivor]) -> dict[str, str]:
     """The survivors that the configuration gives a vote; all of them if it gives none a vote."""
     inside = [one for one in survivors if one.node in ledger.members or one.config == ledger.config_digest]
     voting = [one for one in inside if one.node in voters.wanted(cluster)]

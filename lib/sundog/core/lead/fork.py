@@ -3,7 +3,7 @@
 And, while one node is alone: which groups wait, since the other may still have them.
 """
 from dataclasses import dataclass, field, replace
-from typing import Dict, FrozenSet, Iterable, List, Mapping, Sequence, Tuple
+from typing import Iterable, Mapping, Sequence
 
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
@@ -35,7 +35,7 @@ def gives_way(me: str, order: Sequence[str], led: bool, vote: str) -> bool:
     return me != order[0]
 
 
-def owners(on_double_owner: str, here: Iterable[GroupReport], there: Iterable[GroupReport]) -> FrozenSet[str]:
+def owners(on_double_owner: str, here: Iterable[GroupReport], there: Iterable[GroupReport]) -> frozenset[str]:
     """Rule 9: the groups to stop on both nodes, since each says of itself that it is active there."""
     if on_double_owner != STOP_BOTH:
         return frozenset()
@@ -47,7 +47,7 @@ def owners(on_double_owner: str, here: Iterable[GroupReport], there: Iterable[Gr
 class View:
     """What planning takes from here. `answering`: group -> its address that answers on the LAN."""
     absent: bool = False                # the other node has been silent, and has acknowledged nothing since
-    doubled: FrozenSet[str] = frozenset()
+    doubled: frozenset[str] = frozenset()
     answering: Mapping[str, str] = field(default_factory=dict)
 
 
@@ -59,13 +59,13 @@ class Fork:
 
     def __init__(self, cluster: Cluster, me: str) -> None:
         self._me = me
-        self.doubled: FrozenSet[str] = frozenset()
-        self.answering: Dict[str, str] = {}
+        self.doubled: frozenset[str] = frozenset()
+        self.answering: dict[str, str] = {}
         self.gives_way = ""
         self.is_known = False                           # the other knows it, and all that we found on both
         self.succeeds = 0                               # the run of the other that has given way to us
         self.forgotten = self._told = False
-        self.found: Tuple[str, ...] = ()                # on both, by us or the other: what heartbeats say
+        self.found: tuple[str, ...] = ()                # on both, by us or the other: what heartbeats say
         self.configured(cluster)
 
     def configured(self, cluster: Cluster) -> None:
@@ -75,9 +75,9 @@ class Fork:
     def view(self, absent: bool) -> View:
         return View(absent, self.doubled, self.answering if absent else {})
 
-    def met(self, event: Heard, here: Sequence[GroupReport], beat: Heartbeat, led: bool) -> List[Effect]:
+    def met(self, event: Heard, here: Sequence[GroupReport], beat: Heartbeat, led: bool) -> list[Effect]:
         """A heartbeat of the other node, which has carried on alone as we have."""
-        said: List[Effect] = []
+        said: list[Effect] = []
         other = event.sender
         self.succeeds = event.incarnation if beat.vote == GAVE_WAY else 0
         # The other may have heard us long before we hear it, and have stopped what it found.
@@ -95,7 +95,7 @@ class Fork:
                                 f"alone: {other} gives way", "", self._me))
         return said
 
-    def answered(self, other: str, run: int, beat: Heartbeat) -> List[Effect]:
+    def answered(self, other: str, run: int, beat: Heartbeat) -> list[Effect]:
         """The other node has spoken again since this one gives way. `run`: our incarnation.
 
         It may have been to what the other said once, and it has no ledger to go on with by now, or gives way as well.
@@ -131,7 +131,7 @@ def settled(ledger: Ledger, me: str, view: View) -> Ledger:
     return ledger
 
 
-def held(cluster: Cluster, me: str, view: View) -> Dict[str, str]:
+def held(cluster: Cluster, me: str, view: View) -> dict[str, str]:
     """Rule 9: group -> why no node takes it for now, since the other may still have it."""
     other = next((node for node in cluster.nodes if node != me), "")
     return {name: f"{address} of {name} still answers on the LAN: {other} may be alive"

@@ -1,6 +1,6 @@
 """What a node keeps and says while it leads, and no longer: since when, what was asked, which change is on its way."""
 from dataclasses import replace
-from typing import Dict, Iterable, List, Mapping, Optional, Tuple
+from typing import Iterable, Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.group import recovery
@@ -23,7 +23,7 @@ from sundog.core.place.manual import ColdStart
 from sundog.core.vote.electorate import Present
 
 #: When it came, of whom, of which boot, and what it says.
-Waiting = Tuple[float, str, str, Heartbeat]
+Waiting = tuple[float, str, str, Heartbeat]
 
 _REMEMBERED = 200
 _MISSED_BEATS = 3
@@ -38,7 +38,7 @@ class Leadership:
     """
 
     def __init__(self, now: float, me: str, ballot: Ballot, led_at: float, asking: Asking,
-                 early: List[Waiting], out: List[Effect]) -> None:
+                 early: list[Waiting], out: list[Effect]) -> None:
         self.me = me
         self.ballot = ballot
         self.elected_at = now
@@ -47,28 +47,28 @@ class Leadership:
         self.plan_at = now
         self._asking = asking
         self._out = out
-        self._asks: Dict[str, Tuple[str, Ask]] = {}
-        self.questions: List[Tuple[str, Ask]] = []      # those that need no plan, each with its node
-        self._load: Optional[Tuple[Cluster, Load]] = None
-        self._told: Dict[str, Told] = {}
+        self._asks: dict[str, tuple[str, Ask]] = {}
+        self.questions: list[tuple[str, Ask]] = []      # those that need no plan, each with its node
+        self._load: Optional[tuple[Cluster, Load]] = None
+        self._told: dict[str, Told] = {}
         self._pending: Optional[Draft] = None
-        self._awaited: Dict[str, float] = {}            # node -> when it last beat to us, or was told to
+        self._awaited: dict[str, float] = {}            # node -> when it last beat to us, or was told to
         self._unanswered = early                        # heartbeats that have yet to get their leases
         self._learned: recovery.Learned = {}
         self.proofs = Proofs()
         self._holdups = Holdups()
         self._tours = Holdups()
         self._retries = Holdups()
-        self._chosen: Dict[str, Tuple[int, float]] = {}
+        self._chosen: dict[str, tuple[int, float]] = {}
         self._evidence = Stopwatch()
         self._repaired = Stopwatch()
         self._retimed_at = now
         self._cold_start = ColdStart()
-        self._departures: Dict[str, Departure] = {}
-        self._in_vain: List[object] = []
+        self._departures: dict[str, Departure] = {}
+        self._in_vain: list[object] = []
         self.waits = ""                                 # why a change of the voters that is due waits
         self._behind = ""                               # who has been named as keeping the ledger's format back
-        self._leaving: Dict[str, float] = {}            # node -> since when it has said that it is about to end
+        self._leaving: dict[str, float] = {}            # node -> since when it has said that it is about to end
 
     @property
     def leaving(self) -> Mapping[str, float]:
@@ -121,7 +121,7 @@ class Leadership:
         self.questions = []
         self._answer([(origin, plan.standbys(view, ledger, ask)) for origin, ask in asked])
 
-    def _answer(self, answers: List[Tuple[str, Told]]) -> None:
+    def _answer(self, answers: list[tuple[str, Told]]) -> None:
         for origin, told in answers:
             self._told[told.ask] = told
             if len(self._told) > _REMEMBERED:
@@ -192,7 +192,7 @@ class Leadership:
         if beat.version < ledger.version:
             self._out.append(Send(node, LedgerIs(ledger, self.ballot)))
 
-    def due(self, acknowledged_at: float) -> List[Waiting]:
+    def due(self, acknowledged_at: float) -> list[Waiting]:
         """The heartbeats that are to be answered with leases now, by what a majority has acknowledged."""
         due = [one for one in self._unanswered if lease.is_due(one[0], acknowledged_at)]
         if due:

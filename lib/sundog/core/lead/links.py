@@ -3,7 +3,7 @@
 A follower speaks with its leader each beat, and greets the others in turn: so every pair tries every link at least
 each (nodes - 1) beats, and what a node sends stays the same however many there are. Instants: this node's clock.
 """
-from typing import Dict, Iterator, List, Mapping, Optional, Set, Tuple
+from typing import Iterator, Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.config.sections import paths
@@ -12,7 +12,7 @@ from sundog.core.ledger.effects import Journal
 from sundog.core.ledger.findings import Findings
 from sundog.core.member.membership import NEVER, Membership
 
-Way = Tuple[str, str]                   # peer, link
+Way = tuple[str, str]                   # peer, link
 _TURNS = 3                              # greetings that must have been missed
 _LOOKS = 4                              # within L
 
@@ -25,14 +25,14 @@ UNHEARD = "never"
 class Watch:
     def __init__(self, me: str, cluster: Cluster) -> None:
         self.me = me
-        self.lost: Dict[Way, float] = {}                # since when; NEVER: not heard since this daemon started
+        self.lost: dict[Way, float] = {}                # since when; NEVER: not heard since this daemon started
         self.unseen: Mapping[Way, float] = {}           # the same of pulses on disks, which the daemon looks after
         self._began_at: Optional[float] = None
         self._look_at = NEVER
         self._turn = 0
         self._links = cluster.links
         self._nodes = cluster.nodes
-        self._removed: Set[str] = set()
+        self._removed: set[str] = set()
         self.follow(cluster)
 
     def follow(self, cluster: Cluster) -> None:
@@ -43,7 +43,7 @@ class Watch:
         self._removed = {*self._removed, *self._links} - {*cluster.links, *cluster.holders}
         self._links = cluster.links
         self._nodes = cluster.nodes
-        self.ways: Mapping[str, Tuple[str, ...]] = {
+        self.ways: Mapping[str, tuple[str, ...]] = {
             node: paths.shared(cluster, self.me, node) for node in cluster.nodes if node != self.me}
         self._pause_s = cluster.timing.timeout_s / _LOOKS
         self.patience_s = cluster.timing.timeout_s + _TURNS * max(len(self.ways), 1) * cluster.timing.beat_s
@@ -58,14 +58,14 @@ class Watch:
         self._turn += 1
         return others[self._turn % len(others)]
 
-    def look(self, now: float, peers: Membership) -> List[Journal]:
+    def look(self, now: float, peers: Membership) -> list[Journal]:
         """What has changed since the last look, as journal lines; asked more than four times in L it does not look."""
         if now < self._look_at:
             return []
         self._look_at = now + self._pause_s
         if self._began_at is None:
             self._began_at = now
-        told: List[Journal] = []
+        told: list[Journal] = []
         for peer, links in self.ways.items():
             heard = peers.heard_on(peer)
             alive = any(heard.get(link, NEVER) > now - self.patience_s for link in links)

@@ -4,7 +4,7 @@ Such a node says so in its heartbeats. While others serve it goes when a majorit
 be, the voters first change to those that answer and stay (electorate.py). So disabling one coordinator after the other
 takes the lease of nobody who serves, and the last one has the majority that an orderly end needs.
 """
-from typing import Dict, FrozenSet, Iterable, List, Mapping, Set
+from typing import Iterable, Mapping
 
 from sundog.core.lead.draft import View
 from sundog.core.lead.requests import Outcome
@@ -25,13 +25,13 @@ TOGETHER_S = 3.0
 _PATIENCE_S = 60.0
 
 
-def since(now: float, peers: Membership, before: Mapping[str, float]) -> Dict[str, float]:
+def since(now: float, peers: Membership, before: Mapping[str, float]) -> dict[str, float]:
     """The nodes that say that they leave, and since when they have been heard to."""
     return {node: before.get(node, now) for node, peer in peers.peers.items()
             if peer.beat is not None and LEAVING in peer.beat.unfit.values()}
 
 
-def _owners(view: View, ledger: Ledger) -> Set[str]:
+def _owners(view: View, ledger: Ledger) -> set[str]:
     """The nodes that need a lease."""
     owners = {entry.owner for entry in ledger.groups.values() if entry.state != OFFLINE and entry.owner is not None}
     return owners - {node for node in ledger.detached if _has_disarmed(view, node, ledger)}
@@ -45,13 +45,13 @@ def _has_disarmed(view: View, node: str, ledger: Ledger) -> bool:
         or (beat.incarnation == one.incarnation and beat.version >= one.version)
 
 
-def _serving(view: View, ledger: Ledger) -> Set[str]:
+def _serving(view: View, ledger: Ledger) -> set[str]:
     """Those that need a majority for longer than their own end takes."""
     return {owner for owner in _owners(view, ledger) if view.now >= view.leaving.get(owner, view.now) + _PATIENCE_S
             or owner not in view.leaving}
 
 
-def passing(view: View, ledger: Ledger) -> FrozenSet[str]:
+def passing(view: View, ledger: Ledger) -> frozenset[str]:
     """The nodes whose votes are to go to those that stay, if these need them."""
     idle = view.leaving.keys() - _owners(view, ledger)
     return frozenset(node for node in idle if view.now >= view.leaving[node] + TOGETHER_S) \
@@ -74,7 +74,7 @@ def answer(ask: Ask, view: View, ledger: Ledger, present: electorate.Present) ->
     return Outcome(ledger, True, f"{_listed(late)} has yet to learn who votes" if late else "")
 
 
-def told(before: Ledger, after: Ledger, parting: FrozenSet[str]) -> List[Effect]:
+def told(before: Ledger, after: Ledger, parting: frozenset[str]) -> list[Effect]:
     """An operator must know which hosts the next start needs."""
     gone = before.voters.keys() - after.next_voters.keys()
     if before.next_voters or not after.next_voters or not gone & parting:

@@ -1,6 +1,5 @@
 """The leader starts what placement has decided, and retries groups that have failed on all their nodes."""
 from dataclasses import replace
-from typing import Dict, List
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -38,7 +37,7 @@ def place(view: View, draft: Draft, nodes: placement.Nodes) -> None:
             _again(view, draft, group, nodes)
 
 
-def _barred(view: View, draft: Draft, due: List[Group]) -> Dict[str, Cause]:
+def _barred(view: View, draft: Draft, due: list[Group]) -> dict[str, Cause]:
     """Group -> why it must not start on any node."""
     groups = view.cluster.groups
     ledger = draft.ledger

@@ -3,7 +3,7 @@
 Order: who is in, who is out, what owners report, what operators ask, where groups go, which go home.
 """
 from dataclasses import replace
-from typing import Dict, List, Mapping, Optional, Tuple
+from typing import Mapping, Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -51,7 +51,7 @@ _REMEMBERED = 16                        # requests in the ledger
 _UPGRADES = 30                          # L after which the leader names those that keep the ledger's format back
 
 
-def make(view: View, ledger: Ledger, asks: Mapping[str, Tuple[str, Ask]], learned: recovery.Learned,
+def make(view: View, ledger: Ledger, asks: Mapping[str, tuple[str, Ask]], learned: recovery.Learned,
          present: electorate.Present) -> Draft:
     """The next ledger, of the same version when nothing is to be changed."""
     draft = Draft(ledger)
@@ -234,8 +234,8 @@ def _not_clean(view: View, ledger: Ledger, ask: Ask) -> Optional[requests.Outcom
 def nodes_seen(view: View, ledger: Ledger) -> placement.Nodes:
     """Which nodes could take a group, as the leader sees them."""
     timeout_s = view.cluster.timing.timeout_s
-    down: Dict[str, str] = {}
-    unfit: Dict[str, Mapping[str, str]] = {}
+    down: dict[str, str] = {}
+    unfit: dict[str, Mapping[str, str]] = {}
     for node, peer in view.peers.peers.items():
         member = ledger.members.get(node)
         if member is None or not member.joined:
@@ -256,9 +256,9 @@ def nodes_seen(view: View, ledger: Ledger) -> placement.Nodes:
     return placement.Nodes(down, unfit, view.now < view.elected_at + timeout_s, waits, view.load or Load(view.cluster))
 
 
-def _active_elsewhere(view: View, ledger: Ledger) -> Dict[str, str]:
+def _active_elsewhere(view: View, ledger: Ledger) -> dict[str, str]:
     """Group -> why no node takes it for now: one that is heard says that it is active there, by right or not."""
-    waits: Dict[str, str] = {}
+    waits: dict[str, str] = {}
     for node, peer in view.peers.peers.items():
         beat = peer.beat
         if node != view.me and join.has_yet_to_say(view.now, node, ledger, view.peers, view.cluster.timing):
@@ -297,7 +297,7 @@ def _admit(view: View, draft: Draft) -> None:
                     draft.put(group, moves.free(entry, Cause(codes.NODE_REBOOTED, node)))
 
 
-def _refuse(view: View, ledger: Ledger, node: str, refused: Refused) -> List[Effect]:
+def _refuse(view: View, ledger: Ledger, node: str, refused: Refused) -> list[Effect]:
     # Who leaves takes its vote along: those who vote are taken in before that, so that a majority is left.
     if refused.fatal and view.now < _settled_at(view, ledger):
         return []
@@ -316,7 +316,7 @@ def _vote(view: View, draft: Draft, present: electorate.Present) -> electorate.P
     return replace(present, waits=step.waits)
 
 
-def _formats(view: View) -> Dict[str, int]:
+def _formats(view: View) -> dict[str, int]:
     """The newest that each node has shown."""
     return {node: formats.FIRST if peer.beat is None else formats.shown(peer.beat.unfit)
             for node, peer in view.peers.peers.items()}

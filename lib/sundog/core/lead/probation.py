@@ -5,7 +5,6 @@ moved, and after a failed start it stays offline. Ordinary recovery resumes when
 coordinator is gone, or when somebody else applies a later configuration.
 """
 from dataclasses import replace
-from typing import Set, Tuple
 
 from sundog.core.ledger import formats
 from sundog.core.ledger.frames import Ask
@@ -48,7 +47,7 @@ def followed(before: Ledger, ledger: Ledger) -> Ledger:
     return ledger.with_groups(changed) if changed else ledger
 
 
-def failures(entry: GroupEntry) -> Set[Tuple[str, int]]:
+def failures(entry: GroupEntry) -> set[tuple[str, int]]:
     """Each failure that is held against the group, as its node and its number there."""
     return {(one.node, one.count) for one in entry.failures}
 

@@ -3,13 +3,13 @@
 A boot that is over stays so: proof is kept by node and boot id, and never speaks for a later boot.
 """
 from dataclasses import dataclass, replace
-from typing import Dict, List, Optional, Set, Tuple
+from typing import Optional
 
 from sundog.core.ledger.effects import Fence
 from sundog.core.ledger.events import FenceDone
 from sundog.core.member.membership import NEVER
 
-Key = Tuple[str, str]                   # node, boot id
+Key = tuple[str, str]                   # node, boot id
 _LONGEST_PAUSE_S = 30.0
 
 
@@ -42,8 +42,8 @@ class Proofs:
     """What one leader knows of it. Its successor begins anew: a node that is off is found off."""
 
     def __init__(self) -> None:
-        self.courses: Dict[Key, Course] = {}
-        self.ordered: Set[Key] = set()  # an operator has asked for these; tried once
+        self.courses: dict[Key, Course] = {}
+        self.ordered: set[Key] = set()  # an operator has asked for these; tried once
 
     def course(self, node: str, boot_id: str) -> Course:
         return self.courses.get(key(node, boot_id), _NONE)
@@ -56,8 +56,8 @@ class Proofs:
         course = self.course(node, boot_id)
         return None if leasable(course) else course.at
 
-    def planned(self, now: float, fences: List[Fence], confirmed: Dict[Key, str], ordered: Set[Key],
-                refuted: Dict[Key, str]) -> None:
+    def planned(self, now: float, fences: list[Fence], confirmed: dict[Key, str], ordered: set[Key],
+                refuted: dict[Key, str]) -> None:
         """What a plan asks for, what operators said in it, and which answers have turned out wrong."""
         for fence in fences:
             before = self.course(fence.node, fence.boot_id)

@@ -8,7 +8,7 @@ A group is not blamed for what the cluster can explain. A fault of its host move
 no final action. While a group that it needs does not serve, it neither moves nor gets its final action.
 """
 from dataclasses import replace
-from typing import Optional, Tuple
+from typing import Optional
 
 from sundog.config.model import Group, Steps
 from sundog.core.cause import codes
@@ -87,7 +87,7 @@ def _relieved(view: View, draft: Draft, group: Group, nodes: placement.Nodes, re
 
 
 def _elsewhere(draft: Draft, group: Group, entry: GroupEntry, resource: str, steps: Steps,
-               nodes: placement.Nodes, host_fault: bool) -> Tuple[Optional[str], str]:
+               nodes: placement.Nodes, host_fault: bool) -> tuple[Optional[str], str]:
     """Where it goes; or None, and why it stays."""
     others = placement.others(group, nodes, draft.ledger)
     if not others:

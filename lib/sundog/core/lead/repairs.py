@@ -9,7 +9,7 @@ first counts at once. Each later one counts only when the evidence has lasted fo
 That soon exceeds the window, and the failure then ages like any other. Instants are seconds of the leader's clock.
 """
 from dataclasses import replace
-from typing import Dict, Optional
+from typing import Optional
 from zlib import crc32
 
 from sundog.config.model import Cluster, Group
@@ -144,7 +144,7 @@ def _clear(view: View, draft: Draft, group: str, failure: Failure, because: str,
 def _without_old_repairs(view: View, group: str, entry: GroupEntry) -> GroupEntry:
     """The count of a node begins anew after a whole window in which no failure was held against it."""
     failed = {one.node for one in entry.failures}
-    kept: Dict[str, int] = {
+    kept: dict[str, int] = {
         node: count for node, count in entry.repairs.items()
         if node in failed or view.repaired.age_s(view.now, (group, node)) < view.cluster.recovery.window_s}
     return entry if len(kept) == len(entry.repairs) else replace(entry, repairs=kept)

@@ -1,6 +1,6 @@
 """What an operator asks for, as changes of the ledger, or a refusal that says why. Pure."""
 from dataclasses import dataclass, replace
-from typing import Iterable, Mapping, Optional, Tuple
+from typing import Iterable, Mapping, Optional
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -129,12 +129,12 @@ def is_forgetful(ask: Ask, ledger: Ledger, present: electorate.Present) -> bool:
         and not any(ledger.voters.get(name) == life for name, life in present.answering.items() if name in ask.voters)
 
 
-def gone(nodes: str, ledger: Ledger) -> Tuple[str, ...]:
+def gone(nodes: str, ledger: Ledger) -> tuple[str, ...]:
     """The nodes in the ledger that are not among those of a new configuration; "": it has the same as before."""
     return tuple(name for name in ledger.members if nodes and name not in nodes.split(","))
 
 
-def without(nodes: Tuple[str, ...], ledger: Ledger) -> Ledger:
+def without(nodes: tuple[str, ...], ledger: Ledger) -> Ledger:
     """Nobody admits them again but a leader whose configuration is in force, and has them (plan.py)."""
     members = {name: member for name, member in ledger.members.items() if name not in nodes}
     return replace(ledger, members=members) if nodes else ledger

@@ -3,7 +3,7 @@
 One value changes with each ledger. The wait grows before the leases do, and shrinks after the long ones are over.
 """
 from dataclasses import replace
-from typing import Optional, Tuple
+from typing import Optional
 
 from sundog.config.model import Cluster
 from sundog.core.lead.draft import Draft, View
@@ -20,7 +20,7 @@ OPS = (STRETCH, UNSTRETCH)
 _LONGEST = 100                          # characters of a reason
 
 
-def words(stretch: Stretch) -> Tuple[str, ...]:
+def words(stretch: Stretch) -> tuple[str, ...]:
     """As a request carries it."""
     return (str(stretch.factor), shortened(stretch.reason, _LONGEST), shortened(stretch.by, _LONGEST // 2),
             str(stretch.since), str(stretch.until))

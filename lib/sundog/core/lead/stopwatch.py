@@ -1,13 +1,13 @@
 """For how long the leader has seen a condition in every one of its plans. Seconds of its clock."""
-from typing import Dict, Hashable, Set
+from typing import Hashable
 
 
 class Stopwatch:
     """A new leader counts anew, which can only make a wait longer."""
 
     def __init__(self) -> None:
-        self._since: Dict[Hashable, float] = {}
-        self._seen: Set[Hashable] = set()
+        self._since: dict[Hashable, float] = {}
+        self._seen: set[Hashable] = set()
 
     def age_s(self, now: float, condition: Hashable) -> float:
         """Note that the condition holds now, and return for how long it has."""

@@ -9,7 +9,7 @@ for ever either. The record therefore ends when the node withdraws it, when that
 silence of several timeouts.
 """
 from dataclasses import replace
-from typing import Dict, List, Optional, Tuple
+from typing import Optional
 
 from sundog.core.lead.draft import Draft, View
 from sundog.core.ledger import formats
@@ -29,7 +29,7 @@ def follow(view: View, draft: Draft, chosen: Ledger) -> None:
     if draft.ledger.format < formats.THIRD:
         return
     reports = {node: current_reports(view, draft.ledger, node) for node in draft.ledger.members}
-    found: Dict[str, List[Stray]] = {}
+    found: dict[str, list[Stray]] = {}
     for node, of_node in reports.items():
         for one in of_node or ():
             if one.group in view.cluster.groups:
@@ -45,7 +45,7 @@ def follow(view: View, draft: Draft, chosen: Ledger) -> None:
         draft.put(name, replace(draft.entry(name), strays=recorded))
 
 
-def current_reports(view: View, ledger: Ledger, node: str) -> Optional[Tuple[StrayReport, ...]]:
+def current_reports(view: View, ledger: Ledger, node: str) -> Optional[tuple[StrayReport, ...]]:
     """Return the strays that the node's present boot reports, or None if this leader has no current report."""
     peer = view.peers.peers.get(node)
     boot_id = ledger.members[node].boot_id

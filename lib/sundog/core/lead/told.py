@@ -1,6 +1,6 @@
 """A change of the ledger, told to an operator. Codes: docs/reference/events.md."""
 from dataclasses import replace
-from typing import List, Mapping, Optional, Tuple
+from typing import Mapping, Optional
 
 from sundog.core.cause import codes
 from sundog.core.ledger import timeouts
@@ -8,7 +8,7 @@ from sundog.core.ledger.effects import Journal
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, STARTING, STOP_FAILED, STOPPING, GroupEntry, Ledger, Member
 from sundog.core.ledger.upkeep import done, held, subject
 
-_SAID: Mapping[str, Tuple[str, str, str]] = {
+_SAID: Mapping[str, tuple[str, str, str]] = {
     STARTING: ("ASSIGNED", "notice", "goes to {owner}"),
     STOPPING: ("STOPPING", "notice", "is to stop on {owner}"),
     OFFLINE: ("OFFLINE", "notice", "is offline"),
@@ -16,7 +16,7 @@ _SAID: Mapping[str, Tuple[str, str, str]] = {
 }
 
 
-def lines(old: Ledger, new: Ledger) -> List[Journal]:
+def lines(old: Ledger, new: Ledger) -> list[Journal]:
     """What changed between two ledgers, one line for each member and group."""
     told = [_joined(name, new) for name, member in new.members.items()
             if member.joined and _whole(member) != _whole(old.members.get(name))]
@@ -38,7 +38,7 @@ def lines(old: Ledger, new: Ledger) -> List[Journal]:
     return told
 
 
-def _health(name: str, before: GroupEntry, entry: GroupEntry) -> List[Journal]:
+def _health(name: str, before: GroupEntry, entry: GroupEntry) -> list[Journal]:
     """Of a group that goes on where it is: why, where it was to stop; what is ill, once; and that it serves again."""
     if entry.state == ONLINE and before.state == STOPPING:
         return [_line("STAYS", "warning", f"group {name} stays on {entry.owner}: {entry.why}", name, entry)]
@@ -50,7 +50,7 @@ def _health(name: str, before: GroupEntry, entry: GroupEntry) -> List[Journal]:
     return []
 
 
-def _among_groups(name: str, before: GroupEntry, entry: GroupEntry) -> List[Journal]:
+def _among_groups(name: str, before: GroupEntry, entry: GroupEntry) -> list[Journal]:
     told = []
     if entry.state == STOPPING != before.state and entry.cause.code == codes.DISPLACED:
         said = f"group {name} loses its place on {entry.owner}: {entry.why}"
@@ -71,7 +71,7 @@ def _whole(member: Optional[Member]) -> Optional[Member]:
     return None if member is None else replace(member, incarnation=0)
 
 
-def _voters(old: Ledger, new: Ledger) -> List[Journal]:
+def _voters(old: Ledger, new: Ledger) -> list[Journal]:
     # Only the replacement of a node makes a version with the same texts.
     replaced = new.config_version == old.config_version + 1 and new.config_digest == old.config_digest
     told = [Journal("NODE-REPLACED", "notice", f"{name} is being replaced: its vote is revoked until the reinstalled "
@@ -87,7 +87,7 @@ def _voters(old: Ledger, new: Ledger) -> List[Journal]:
     return told
 
 
-def _upkeep(old: Ledger, new: Ledger) -> List[Journal]:
+def _upkeep(old: Ledger, new: Ledger) -> list[Journal]:
     if new.upkeep == old.upkeep:
         return []
     return [Journal("MAINTENANCE", "warning", f"{subject(name)} is {done(name)}: {one}")
@@ -96,7 +96,7 @@ def _upkeep(old: Ledger, new: Ledger) -> List[Journal]:
          for name, one in old.upkeep.items() if name not in new.upkeep]
 
 
-def _timeouts(old: Ledger, new: Ledger) -> List[Journal]:
+def _timeouts(old: Ledger, new: Ledger) -> list[Journal]:
     told = [Journal("STRETCHED", "warning", f"{timeouts.subject(name)} is stretched {one.factor:g} times: "
                     f"{one.reason} ({one.by})", name)
             for name, one in new.stretches.items() if old.stretches.get(name) != one]
@@ -108,7 +108,7 @@ def _timeouts(old: Ledger, new: Ledger) -> List[Journal]:
     return told
 
 
-def _detached(old: Ledger, new: Ledger) -> List[Journal]:
+def _detached(old: Ledger, new: Ledger) -> list[Journal]:
     told = [Journal("DETACHED-OVER", "notice", f"no group runs without a coordinator on {node} any more", "", node)
             for node in old.detached if node not in new.detached]
     for node, one in new.detached.items():

@@ -4,7 +4,7 @@ A suspension takes nothing from what keeps two owners apart: owners are deposed,
 leader from stopping or placing a group, so whatever it is, and however long, no group runs twice.
 """
 from dataclasses import replace
-from typing import Callable, Dict, List, Mapping
+from typing import Callable, Mapping
 
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
@@ -93,7 +93,7 @@ def followed(cluster: Cluster, ledger: Ledger) -> Ledger:
     return replace(ledger, upkeep={name: one for name, one in ledger.upkeep.items() if name in names})
 
 
-def _on_their_way(group: str, cluster: Cluster, ledger: Ledger, nodes: placement.Nodes) -> List[str]:
+def _on_their_way(group: str, cluster: Cluster, ledger: Ledger, nodes: placement.Nodes) -> list[str]:
     """Groups that a suspension would keep offline in the middle of a move or start."""
     found = []
     for name in [group] if group else sorted(cluster.groups):
@@ -105,7 +105,7 @@ def _on_their_way(group: str, cluster: Cluster, ledger: Ledger, nodes: placement
     return found
 
 
-def keeps(ledger: Ledger, groups: Mapping[str, object]) -> Dict[str, str]:
+def keeps(ledger: Ledger, groups: Mapping[str, object]) -> dict[str, str]:
     """Group -> why no node takes it, for placement."""
     if not ledger.upkeep:
         return {}
@@ -114,7 +114,7 @@ def keeps(ledger: Ledger, groups: Mapping[str, object]) -> Dict[str, str]:
             for name, one in found.items() if one is not None}
 
 
-def away(ledger: Ledger, nodes: Mapping[str, object]) -> Dict[str, str]:
+def away(ledger: Ledger, nodes: Mapping[str, object]) -> dict[str, str]:
     """Node -> why it takes no group, for placement."""
     found = {name: drained(ledger.upkeep, name) for name in nodes} if ledger.upkeep else {}
     return {name: f"it is drained: {one}" for name, one in found.items() if one is not None}

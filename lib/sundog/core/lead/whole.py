@@ -4,7 +4,6 @@ While a cluster is stopped its groups are wanted STOPPED, in the ledger, so that
 any version that is not ONLINE: nothing is placed. `start` brings back just these, and none that was offline before.
 """
 from dataclasses import replace
-from typing import List
 
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
@@ -54,7 +53,7 @@ def _stopped(entry: GroupEntry, gentle: bool = False) -> GroupEntry:
 
 def _stop(cluster: Cluster, ledger: Ledger, gentle: bool) -> Outcome:
     """`gentle`: but for groups that somebody uses, which go on."""
-    stopping: List[str] = []
+    stopping: list[str] = []
     for name in sorted({*cluster.groups, *ledger.groups}):
         entry = ledger.groups.get(name, GroupEntry())
         due = entry.wanted == ONLINE or entry.restarter or (entry.gentle and not gentle)

@@ -4,7 +4,6 @@ The cause decides two things: whether the failure counts against the group's bud
 `recovery.window` does (core/lead/repairs.py).
 """
 from dataclasses import dataclass
-from typing import Tuple
 
 #: The node has not checked itself since the failure.
 UNCHECKED = ""
@@ -34,4 +33,4 @@ class Recheck:
     """What a node has found in a check that began after a group had failed and stopped there."""
     epoch: int                          # of that failure
     passed: bool                        # the preflight of the failed resource, and of those that it needs
-    bad_monitors: Tuple[str, ...] = ()  # of the host itself
+    bad_monitors: tuple[str, ...] = ()  # of the host itself

@@ -4,14 +4,14 @@ A device is named by a tag, the last digits of its GUID. Paths differ between ho
 would not fit into the slot of a quorum disk.
 """
 from dataclasses import dataclass, field, replace
-from typing import Dict, Iterable, Mapping, Set, Tuple
+from typing import Iterable, Mapping
 
 from sundog.core.ledger import formats
 
 TAG_DIGITS = 6
 
 #: For each top-level vdev, by its id: the tags of some of its devices, joined. Empty: nothing is recorded of it.
-Tags = Tuple[str, ...]
+Tags = tuple[str, ...]
 
 
 @dataclass(frozen=True)
@@ -35,17 +35,17 @@ def join_tags(guids: Iterable[int]) -> str:
     return "".join(sorted({tag(guid) for guid in guids}))
 
 
-def tags_of(tags: Tags, vdev: int) -> Set[str]:
+def tags_of(tags: Tags, vdev: int) -> set[str]:
     """The tags of one top-level vdev."""
     joined = tags[vdev] if vdev < len(tags) else ""
     return {joined[at:at + TAG_DIGITS] for at in range(0, len(joined), TAG_DIGITS)}
 
 
-def without_consent(records: Mapping[str, PoolDevices]) -> Dict[str, PoolDevices]:
+def without_consent(records: Mapping[str, PoolDevices]) -> dict[str, PoolDevices]:
     return {thing: replace(record, accepted=()) for thing, record in records.items()}
 
 
-def as_known(records: Mapping[str, PoolDevices]) -> Dict[str, str]:
+def as_known(records: Mapping[str, PoolDevices]) -> dict[str, str]:
     """The records as entries of a permit's `known`, which start methods and preflight checks receive."""
     known = {f"current {thing}": ",".join(record.current) for thing, record in records.items()}
     known.update({f"accepted {thing}": ",".join(record.accepted) for thing, record in records.items()

@@ -3,7 +3,7 @@
 A Store is durable before anything after it is begun: an answer that leaves before its Store breaks Paxos.
 """
 from dataclasses import dataclass, field
-from typing import Any, Dict, Mapping, NamedTuple, Optional, Union
+from typing import Any, Mapping, NamedTuple, Optional, Union
 
 from sundog.core.cause.codes import NO_CAUSE, Cause
 from sundog.core.ledger.findings import Findings
@@ -149,7 +149,7 @@ class Journal:
     cause: Cause = NO_CAUSE             # of the group's state, or what was found of a resource
 
     @property
-    def fields(self) -> Dict[str, Any]:
+    def fields(self) -> dict[str, Any]:
         """The `fields` of the journal entry: `cause`, and its `resource` and `monitor` if it has them."""
         if self.cause == NO_CAUSE:
             return {}

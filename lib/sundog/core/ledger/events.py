@@ -1,6 +1,6 @@
 """Everything that can happen to a node's machine. Instants are this node's monotonic seconds."""
 from dataclasses import dataclass, field
-from typing import Mapping, NamedTuple, Optional, Tuple, Union
+from typing import Mapping, NamedTuple, Optional, Union
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.causes import Recheck
@@ -41,7 +41,7 @@ class DiskAnswered:
     """A passive holder wrote our block and read everybody's. `blocks` None: it failed, with `error`."""
     holder: str
     request: int
-    blocks: Optional[Tuple[Block, ...]]
+    blocks: Optional[tuple[Block, ...]]
     error: str = ""
     life: str = ""                      # which life of the holder's store answered: made when the store was made
 
@@ -165,8 +165,8 @@ class Requested:
     group: str = ""
     node: str = ""
     digest: str = ""
-    voters: Tuple[str, ...] = ()
-    extends: Mapping[str, Tuple[str, ...]] = field(default_factory=dict)
+    voters: tuple[str, ...] = ()
+    extends: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -204,7 +204,7 @@ class Rechecked:
 @dataclass(frozen=True)
 class StraysFound:
     """All groups that have resources active on this node without a permit. Replaces the previous list."""
-    reports: Tuple[StrayReport, ...]
+    reports: tuple[StrayReport, ...]
 
 
 @dataclass(frozen=True)

@@ -1,6 +1,6 @@
 """The leader's answers to questions, as data; and as the lines of text that nodes of the first format exchange."""
 from dataclasses import dataclass, field
-from typing import Mapping, Optional, Tuple
+from typing import Mapping, Optional
 
 
 @dataclass(frozen=True)
@@ -11,7 +11,7 @@ class Findings:
     # links: node that the leader hears -> "peer/link" -> how long that has been silent there; -1: never heard.
     silent: Mapping[str, Mapping[str, float]] = field(default_factory=dict)
     # quorum: holder -> age of its last acknowledgement, and its life; and why a change of the voters waits.
-    holders: Mapping[str, Tuple[float, str]] = field(default_factory=dict)
+    holders: Mapping[str, tuple[float, str]] = field(default_factory=dict)
     waits: str = ""
     # fitness: node -> group -> why it cannot run there; `verdicts` has the nodes that take no group.
     unfit: Mapping[str, Mapping[str, str]] = field(default_factory=dict)

@@ -7,7 +7,7 @@ lowers it: who knows less is not admitted any more.
 """
 from dataclasses import fields, replace
 from functools import lru_cache
-from typing import Any, Dict, Iterable, Mapping, TypeVar
+from typing import Any, Iterable, Mapping, TypeVar
 
 from sundog.version import VERSION
 
@@ -42,7 +42,7 @@ def agreed(now: int, known: Iterable[int]) -> int:
 @lru_cache(maxsize=None)
 def added(kind: Any, after: int = FIRST) -> Mapping[str, Any]:
     """The fields of a dataclass that came with later formats, with their defaults, in order."""
-    found: Dict[str, Any] = {}
+    found: dict[str, Any] = {}
     for field in fields(kind):
         if field.metadata.get("format", FIRST) > after:
             found[field.name] = field.default_factory() if callable(field.default_factory) else field.default

@@ -4,7 +4,7 @@ Durations (`*_s`) are seconds and travel; instants (`*_at`) are the sender's own
 except to come back as they were sent.
 """
 from dataclasses import dataclass, field, replace
-from typing import Mapping, Optional, Tuple, Union
+from typing import Mapping, Optional, Union
 
 from sundog.core.cause import legacy, sentences
 from sundog.core.cause.codes import Cause
@@ -14,7 +14,7 @@ from sundog.core.ledger.devices import PoolDevices
 from sundog.core.ledger.findings import Findings
 from sundog.core.ledger.ledger import Ledger
 
-Ballot = Tuple[int, str]                # (number, node and life): ordered, and never shared by two
+Ballot = tuple[int, str]                # (number, node and life): ordered, and never shared by two
 NO_BALLOT: Ballot = (0, "")
 
 
@@ -87,17 +87,17 @@ class Heartbeat:
     sent_at: float                      # comes back in the Grant untouched: the lease counts from here
     version: int                        # the ledger version the sender acts on
     hostid: str
-    groups: Tuple[GroupReport, ...] = ()
+    groups: tuple[GroupReport, ...] = ()
     unfit: Mapping[str, str] = None     # type: ignore[assignment]  # group -> why preflight says it cannot run here
     #                                     (None reads as empty)
     config: str = ""                    # digest of the configuration that is in force there
     vote: str = ""                      # as in arbiter.py: NONE, ALONE, LED_ALONE, GAVE_WAY; empty: as ever
     silent: Mapping[str, float] = None  # type: ignore[assignment]  # "peer/link" -> seconds, see links.py (None: empty)
-    doubled: Tuple[str, ...] = ()       # groups that this node has found active on both of two that carried on alone
+    doubled: tuple[str, ...] = ()       # groups that this node has found active on both of two that carried on alone
     ballot: Ballot = NO_BALLOT          # of the leader that it is said to; what is said to an earlier one is of then
     succeeds: int = 0                   # the run of the other of two nodes that has given way to this one
     rechecks: Mapping[str, Recheck] = field(default_factory=dict, metadata=formats.IN_THIRD)    # by group
-    strays: Optional[Tuple[StrayReport, ...]] = field(default=None, metadata=formats.IN_THIRD)  # None: not known yet
+    strays: Optional[tuple[StrayReport, ...]] = field(default=None, metadata=formats.IN_THIRD)  # None: not known yet
     generation: int = field(default=0, metadata=formats.IN_THIRD)       # of the sender's ledger (generations.py)
 
 
@@ -145,7 +145,7 @@ class Blocks:
     """A node's daemon answers as a vote holder. `accepted` False: nothing was written."""
     request: int
     accepted: bool
-    blocks: Tuple[Block, ...]
+    blocks: tuple[Block, ...]
     need_ledger: bool = False           # the Write left the ledger out and this holder has not got it
     refused_for_s: float = 0.0          # accepted False because another leader was acknowledged: try again then
     leader_age_s: Optional[float] = None    # since this holder last acknowledged a leader other than the writer
@@ -160,10 +160,10 @@ class Ask:
     group: str = ""                     # for apply: those whose resources change, with commas
     node: str = ""                      # where to, for online and move; on which node, for clear; which, for fence
     digest: str = ""                    # for apply; for fence…, the boot that is meant
-    voters: Tuple[str, ...] = ()        # for apply: the holders that the configuration names
+    voters: tuple[str, ...] = ()        # for apply: the holders that the configuration names
     base: str = ""                      # for apply: digest of the configuration that it was compared with
     # For apply: the groups whose resources change while they run, each with all that it holds then.
-    extends: Mapping[str, Tuple[str, ...]] = field(default_factory=dict, metadata=formats.IN_SECOND)
+    extends: Mapping[str, tuple[str, ...]] = field(default_factory=dict, metadata=formats.IN_SECOND)
 
 
 @dataclass(frozen=True)

@@ -5,7 +5,7 @@ of ballots, also in the slots of disks and witnesses, ranks a later generation a
 Ledger versions are comparable only within one generation.
 """
 from dataclasses import dataclass
-from typing import Mapping, Tuple
+from typing import Mapping
 
 _BALLOTS = 1 << 64                      # in one generation
 _MICROSECONDS = 1_000_000
@@ -20,7 +20,7 @@ class Forced:
     by: str
     survivors: Mapping[str, int]        # node -> the incarnation of the coordinator that took part
     #: Members whose boot in the ledger the operator has declared to be over, until they are admitted again.
-    written_off: Tuple[str, ...] = ()
+    written_off: tuple[str, ...] = ()
 
 
 def following(known: int, now_us: int) -> int:
@@ -31,16 +31,16 @@ def following(known: int, now_us: int) -> int:
     return now_us if now_us > known else known + 1 + now_us % _MICROSECONDS
 
 
-def of_ballot(ballot: Tuple[int, str]) -> int:
+def of_ballot(ballot: tuple[int, str]) -> int:
     return ballot[0] // _BALLOTS
 
 
-def ballot_number(ballot: Tuple[int, str]) -> int:
+def ballot_number(ballot: tuple[int, str]) -> int:
     """The number of a ballot within its generation."""
     return ballot[0] % _BALLOTS
 
 
-def first_ballot(generation: int) -> Tuple[int, str]:
+def first_ballot(generation: int) -> tuple[int, str]:
     """The ballot under which survivors keep the first ledger. It is no node's, and below all that nodes begin."""
     return generation * _BALLOTS, ""
 

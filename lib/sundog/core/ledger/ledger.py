@@ -3,7 +3,7 @@
 A group's entry moves only along LEGAL; every activation has a new epoch. Nothing here decides when to move.
 """
 from dataclasses import dataclass, field, replace
-from typing import Dict, FrozenSet, Mapping, Optional, Tuple
+from typing import Mapping, Optional
 
 from sundog.config.model import Cluster, Timing
 from sundog.core.cause import codes, legacy, sentences
@@ -23,7 +23,7 @@ STOPPING = "stopping"
 STOP_FAILED = "stop-failed"
 
 #: From each state, the states that one change may lead to. Takeover is any state -> OFFLINE, with the reason.
-LEGAL: Mapping[str, FrozenSet[str]] = {
+LEGAL: Mapping[str, frozenset[str]] = {
     OFFLINE: frozenset({STARTING, OFFLINE}),
     STARTING: frozenset({ONLINE, STOPPING, OFFLINE}),
     ONLINE: frozenset({STOPPING, OFFLINE, ONLINE}),
@@ -48,7 +48,7 @@ class Failure:
     # A checksum of the resource's configuration, and the newest version that is known to have it; 0: none yet.
     definition: int = field(default=0, metadata=formats.IN_THIRD)
     config_version: int = field(default=0, metadata=formats.IN_THIRD)
-    bad_monitors: Tuple[str, ...] = field(default=(), metadata=formats.IN_THIRD)    # of the host, at that time
+    bad_monitors: tuple[str, ...] = field(default=(), metadata=formats.IN_THIRD)    # of the host, at that time
 
     @property
     def finding(self) -> Cause:
@@ -95,28 +95,28 @@ class GroupEntry:
     why: str = ""                       # `causes` as a sentence, for people only. Set both with `because`
     wanted: str = ONLINE                # what the operator wants: ONLINE or OFFLINE
     target: Optional[str] = None        # the node an orderly move goes to
-    failures: Tuple[Failure, ...] = ()
-    holds: Tuple[str, ...] = ()         # pools, zones, addresses, … that it was started with (Group.holds)
+    failures: tuple[Failure, ...] = ()
+    holds: tuple[str, ...] = ()         # pools, zones, addresses, … that it was started with (Group.holds)
     changed: bool = False               # by the configuration in force, which some nodes may not have yet
     resets: bool = field(default=False, metadata=formats.IN_SECOND)     # stopping: by a reset of its owner
     gentle: bool = field(default=False, metadata=formats.IN_SECOND)     # stopping: not if somebody uses it
     # Of what it holds, what tells it from others of that name ("pool tank" -> its GUID): nothing else is taken for it.
     known: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)
     # Offline or stopping: the groups that its start, or its stop, waits for.
-    waits_for: Tuple[str, ...] = field(default=(), metadata=formats.IN_SECOND)
+    waits_for: tuple[str, ...] = field(default=(), metadata=formats.IN_SECOND)
     # A configuration was applied in this run or wait. It then displaces no group, and is due back only at `homes`.
     reconfigured: bool = field(default=False, metadata=formats.IN_SECOND)
-    homes: Tuple[str, ...] = field(default=(), metadata=formats.IN_SECOND)
+    homes: tuple[str, ...] = field(default=(), metadata=formats.IN_SECOND)
     # Wanted offline for a restart only: who starts it again (place/restarts.py).
     restarter: str = field(default="", metadata=formats.IN_SECOND)
     # NODE/VERSION: that coordinator verifies the change of that configuration. Recovery waits (lead/probation.py).
     probation: str = field(default="", metadata=formats.IN_THIRD)
     # Node -> how many failures there were cleared lately because their cause was gone (lead/repairs.py).
     repairs: Mapping[str, int] = field(default_factory=dict, metadata=formats.IN_THIRD)
-    strays: Tuple[Stray, ...] = field(default=(), metadata=formats.IN_THIRD)
+    strays: tuple[Stray, ...] = field(default=(), metadata=formats.IN_THIRD)
     # Of its redundant pools ("pool tank"): the devices that hold every acknowledged write.
     devices: Mapping[str, PoolDevices] = field(default_factory=dict, metadata=formats.IN_THIRD)
-    stored_causes: Tuple[Cause, ...] = field(default=(), metadata=formats.IN_THIRD)     # read them as `causes`
+    stored_causes: tuple[Cause, ...] = field(default=(), metadata=formats.IN_THIRD)     # read them as `causes`
 
     @property
     def causes(self) -> Causes:
@@ -189,7 +189,7 @@ class Ledger:
     next_voters: Mapping[str, str] = field(default_factory=dict)    # the set to come, during a change; else empty
     distrusted: Mapping[str, str] = field(default_factory=dict)     # holder -> its life that never votes again
     alone: str = ""                     # the node that has made this by the arbiter's vote, without the other
-    carried_out: Tuple[str, ...] = ()   # the last requests that changed it, by name: none is carried out twice
+    carried_out: tuple[str, ...] = ()   # the last requests that changed it, by name: none is carried out twice
     format: int = field(default=formats.FIRST, metadata=formats.IN_SECOND)      # every node knows it (formats.py)
     upkeep: Mapping[str, Upkeep] = field(default_factory=dict, metadata=formats.IN_SECOND)     # see upkeep.key
     releases: Mapping[str, str] = field(default_factory=dict, metadata=formats.IN_SECOND)      # node -> its Sundog
@@ -203,7 +203,7 @@ class Ledger:
         return 0 if self.forced is None else self.forced.generation
 
     @property
-    def written_off(self) -> Tuple[str, ...]:
+    def written_off(self) -> tuple[str, ...]:
         """The members that a forced quorum has declared to be off, and that have not joined again."""
         return () if self.forced is None else self.forced.written_off
 
@@ -226,7 +226,7 @@ class Ledger:
     def is_detached(self, node: str, boot_id: str) -> bool:
         return node in self.detached and self.detached[node].boot_id == boot_id
 
-    def held(self, node: str, boot_id: str) -> Dict[str, GroupEntry]:
+    def held(self, node: str, boot_id: str) -> dict[str, GroupEntry]:
         """The groups that it has with this boot of the node."""
         return {name: entry for name, entry in self.groups.items() if entry.is_with(node, boot_id)}
 
@@ -236,7 +236,7 @@ class Ledger:
 
     def with_groups(self, entries: Mapping[str, GroupEntry]) -> "Ledger":
         """As `with_group`, for many at once."""
-        groups: Dict[str, GroupEntry] = dict(self.groups)
+        groups: dict[str, GroupEntry] = dict(self.groups)
         for name, entry in entries.items():
             was = groups[name].state if name in groups else OFFLINE
             if entry.state != was and entry.state not in LEGAL[was]:
@@ -262,6 +262,6 @@ class Ledger:
         return self if groups == self.groups else replace(self, groups=groups)
 
     def with_member(self, name: str, member: Member) -> "Ledger":
-        members: Dict[str, Member] = dict(self.members)
+        members: dict[str, Member] = dict(self.members)
         members[name] = member
         return replace(self, members=members)

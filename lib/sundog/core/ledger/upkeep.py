@@ -5,7 +5,7 @@ wall clock of the leader's host, the coordinator there asks for it to be taken o
 proof that an owner is gone, depends on any of it.
 """
 from dataclasses import dataclass
-from typing import Dict, List, Mapping, Optional, Set
+from typing import Mapping, Optional
 
 #: Keys of Ledger.upkeep: the cluster, or one of these and a name.
 CLUSTER = ""
@@ -43,7 +43,7 @@ def subject(name: str) -> str:
     return name or "the cluster"
 
 
-def scope(name: str) -> Dict[str, str]:
+def scope(name: str) -> dict[str, str]:
     """The node, the group, and the resource or monitor that a key names. All three are empty for the cluster."""
     if name.startswith(_NODE):
         return {"node": name.removeprefix(_NODE), "group": "", "name": ""}
@@ -60,13 +60,13 @@ def drained(entries: Entries, node: str) -> Optional[Upkeep]:
     return entries.get(key(node=node))
 
 
-def parts(entries: Entries, group: str) -> Set[str]:
+def parts(entries: Entries, group: str) -> set[str]:
     """The suspended resources and monitors of a group; with no group, the host's own monitors."""
     prefix = f"{_PART}{group}."
     return {name[len(prefix):] for name in entries if name.startswith(prefix)}
 
 
-def _of(entries: Entries, group: str) -> List[Upkeep]:
+def _of(entries: Entries, group: str) -> list[Upkeep]:
     return [entries[name] for name in (key(group), CLUSTER) if name in entries]
 
 

@@ -1,5 +1,5 @@
 """What a node knows of the leader, and the lease that it holds by the leader's grants. Seconds of this node's clock."""
-from typing import Dict, List, Optional, Tuple
+from typing import Optional
 
 from sundog.config.model import Timing
 from sundog.core.ledger import lease
@@ -27,7 +27,7 @@ class Following:
         self._current = False                           # whether the cluster has told us of its newest version
         self._refusal = ""                              # why the cluster does not admit this node, as last told
         self._refused_at = float("-inf")                # when that last led to a stop
-        self._beats: Dict[int, float] = {}              # heartbeats that may still be answered: seq -> sent
+        self._beats: dict[int, float] = {}              # heartbeats that may still be answered: seq -> sent
 
     def retime(self, now: float, timing: Timing) -> None:
         """A leader that was in time by the old pace gets the whole of the new one."""
@@ -65,7 +65,7 @@ class Following:
     def knows_of(self, version: int) -> None:
         self._newest = max(self._newest, version)
 
-    def fetch(self, now: float, ledger: Ledger, digest: str, source: str) -> List[FetchConfig]:
+    def fetch(self, now: float, ledger: Ledger, digest: str, source: str) -> list[FetchConfig]:
         """The order to get the configuration that the ledger names, when it is not ours; once for each version."""
         named = (ledger.config_version, ledger.config_digest)
         if named[1] in ("", digest):
@@ -105,7 +105,7 @@ class Following:
         self._current = True
         self.doubtful = False
 
-    def refused(self, now: float, reason: str) -> Tuple[bool, bool]:
+    def refused(self, now: float, reason: str) -> tuple[bool, bool]:
         """The cluster does not admit this node: is that new, and is it time to stop what runs here, perhaps again?"""
         new = reason != self._refusal
         due = new or now >= self._refused_at + self._timing.timeout_s

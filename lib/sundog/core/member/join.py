@@ -1,5 +1,5 @@
 """May this boot of a node become a member? (rule 11)."""
-from typing import Iterable, List, Optional, Set, Union
+from typing import Iterable, Optional, Union
 
 from sundog.config.model import Timing
 from sundog.core.ledger import formats
@@ -21,14 +21,14 @@ def is_member(node: str, boot_id: str, ledger: Ledger) -> bool:
     return member is not None and member.joined and member.boot_id == boot_id
 
 
-def unclean(node: str, beat: Beat, ledger: Ledger) -> List[str]:
+def unclean(node: str, beat: Beat, ledger: Ledger) -> list[str]:
     """Rule 11: the groups that are active there without right, in order; empty when it is clean."""
     wrong = [name for name, one in beat.groups.items()
              if one.state != "stopped" and not _owns(node, beat, ledger.groups.get(name, NEW), one.epoch)]
     return sorted(wrong)
 
 
-def stops(now: float, node: str, ledger: Ledger, peers: Membership, timing: Timing) -> List[str]:
+def stops(now: float, node: str, ledger: Ledger, peers: Membership, timing: Timing) -> list[str]:
     """What a boot that the ledger does not have says is active there: it is being stopped, and that is no takeover.
 
     As `unclean`; empty when nothing is, or the node has not said anything for L.
@@ -79,7 +79,7 @@ def is_doubtful(now: float, node: str, boot_id: str, ledger: Ledger, peers: Memb
     return now < peers.spoke_at(node, member.boot_id) + SILENT_BEATS * timing.beat_s
 
 
-def have(ledger: Ledger, peers: Membership) -> Set[str]:
+def have(ledger: Ledger, peers: Membership) -> set[str]:
     """The nodes in the cluster that have said that the ledger's configuration is in force there."""
     return {node for node, member in ledger.members.items()
             if member.joined and peers.runs_configuration(node, member.boot_id, ledger.config_digest)}
@@ -156,7 +156,7 @@ def _waits(now: float, node: str, beat: Beat, ledger: Ledger, peers: Membership,
     return member.hostid != beat.hostid or is_doubtful(now, node, beat.boot_id, ledger, peers, timing) or restored
 
 
-def left_for(me: str, refused: Refused) -> List[Effect]:
+def left_for(me: str, refused: Refused) -> list[Effect]:
     """What a node does that is refused for good."""
     return [Journal("REFUSED", "error", f"the cluster refuses {me}: {refused.reason}", "", me),
             Leave(refused.reason, refused.remedy)]

@@ -1,6 +1,6 @@
 """Who is heard, on which link, since when, and what each node last said of itself. Seconds of this node's clock."""
 from dataclasses import dataclass, field
-from typing import Dict, Iterable, List, Mapping, NamedTuple, Optional, Tuple
+from typing import Iterable, Mapping, NamedTuple, Optional
 
 from sundog.core.ledger.causes import Recheck
 from sundog.core.ledger.frames import GroupReport, Heartbeat, StrayReport
@@ -25,7 +25,7 @@ class Beat(NamedTuple):
     vote: str
     silent: Mapping[str, float]         # changes with time alone: no news for the plan
     rechecks: Mapping[str, Recheck] = {}
-    strays: Optional[Tuple[StrayReport, ...]] = None
+    strays: Optional[tuple[StrayReport, ...]] = None
 
     def says_the_same(self, other: "Beat") -> bool:
         return (self.boot_id == other.boot_id and self.version == other.version and self.groups == other.groups
@@ -35,10 +35,10 @@ class Beat(NamedTuple):
 
 @dataclass
 class Peer:
-    links: Dict[str, float] = field(default_factory=dict)       # link -> when a frame last came over it
-    boots: Dict[str, float] = field(default_factory=dict)       # boot id -> when it was last heard on any link
-    since: Dict[str, float] = field(default_factory=dict)       # boot id -> heard since, without a silence of L
-    returns: List[float] = field(default_factory=list)          # when it came, or came back after a silence of L
+    links: dict[str, float] = field(default_factory=dict)       # link -> when a frame last came over it
+    boots: dict[str, float] = field(default_factory=dict)       # boot id -> when it was last heard on any link
+    since: dict[str, float] = field(default_factory=dict)       # boot id -> heard since, without a silence of L
+    returns: list[float] = field(default_factory=list)          # when it came, or came back after a silence of L
     pulse_at: float = NEVER                                     # when its counter on a disk was last seen to move
     beat: Optional[Beat] = None
     follows_at: float = NEVER                                   # when that last had the newest ledger, or a newer one
@@ -52,11 +52,11 @@ class Membership:
 
     def __init__(self, names: Iterable[str], timeout_s: float) -> None:
         self.peers = {name: Peer() for name in names}
-        self._configured: Tuple[str, ...] = tuple(self.peers)
-        self._members: Tuple[str, ...] = ()
+        self._configured: tuple[str, ...] = tuple(self.peers)
+        self._members: tuple[str, ...] = ()
         self._timeout_s = timeout_s
         self._version = 0                               # of the newest ledger
-        self._boots: Dict[str, List[str]] = {}          # node -> its boots that the ledger has had, the latest last
+        self._boots: dict[str, list[str]] = {}          # node -> its boots that the ledger has had, the latest last
 
     def follow(self, names: Iterable[str]) -> None:
         """The nodes of another configuration: those that stay keep what is known of them."""

@@ -1,6 +1,5 @@
 """An operator's requests made on this node, until the leader has answered. Seconds of this node's clock."""
 from dataclasses import dataclass
-from typing import Dict, List
 
 from sundog.core.cause import codes
 from sundog.core.ledger.effects import AnswerRequest, Effect, Journal
@@ -22,7 +21,7 @@ class Asking:
     def __init__(self, name: str, run: str) -> None:
         self._prefix = f"{name}:{run}.svcadm"
         self._count = 0
-        self._waiting: Dict[str, Waiting] = {}
+        self._waiting: dict[str, Waiting] = {}
 
     def requested(self, now: float, ask: Ask) -> None:
         self._waiting[ask.ask] = Waiting(ask, now, False)
@@ -33,10 +32,10 @@ class Asking:
         self._waiting[ask.ask] = Waiting(ask, now, True)
         return ask
 
-    def open(self) -> List[Ask]:
+    def open(self) -> list[Ask]:
         return [one.ask for one in self._waiting.values()]
 
-    def told(self, told: Told) -> List[Effect]:
+    def told(self, told: Told) -> list[Effect]:
         one = self._waiting.pop(told.ask, None)
         if one is None:
             return []
@@ -48,7 +47,7 @@ class Asking:
         return [Journal("REQUEST-REFUSED", "warning", f"svcadm on group {one.ask.group}: {told.text}; {told.remedy}",
                         one.ask.group)]
 
-    def given_up(self, now: float) -> List[Effect]:
+    def given_up(self, now: float) -> list[Effect]:
         late = [one for one in self._waiting.values() if now > one.since + GIVE_UP_AFTER_S]
         return [effect for one in late for effect in self.told(
             Told(one.ask.ask, False, f"no leader has answered within {GIVE_UP_AFTER_S:g} s",

@@ -4,7 +4,7 @@ Each move is possible once those before it are done, and no group moves twice. G
 share of capacity in use, the others by their number. A group that fails back keeps its node.
 """
 from dataclasses import dataclass, replace
-from typing import List, Optional, Set, Tuple
+from typing import Optional
 
 from sundog.config.model import Cluster, Group
 from sundog.core.group import objections, placement
@@ -17,13 +17,13 @@ from sundog.core.ledger.upkeep import suspended
 @dataclass(frozen=True)
 class Move:
     group: str
-    partners: Tuple[str, ...]
+    partners: tuple[str, ...]
     source: str
     target: str
     why: str
 
 
-def plan(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> Tuple[List[Move], Ledger]:
+def plan(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> tuple[list[Move], Ledger]:
     """The moves in order, and the ledger after them."""
     balancer = _Balancer(cluster, nodes, ledger)
     for group in sorted(cluster.groups.values(), key=lambda group: group.rules.priority):
@@ -39,12 +39,12 @@ class _Balancer:
         self._load = Load(cluster).follow(ledger.groups)
         self._nodes = replace(nodes, load=self._load)
         self.ledger = replace(ledger, groups=self._load.entries)
-        self.moves: List[Move] = []
-        self._free: Set[str] = {name for name, entry in self._load.entries.items()
+        self.moves: list[Move] = []
+        self._free: set[str] = {name for name, entry in self._load.entries.items()
                                 if entry.state == ONLINE and suspended(ledger.upkeep, name) is None
                                 and not objections.is_lost(entry, ledger)}
 
-    def _party(self, group: Group) -> List[Group]:
+    def _party(self, group: Group) -> list[Group]:
         """The group and its running partners; empty if one of them may not move."""
         party = [group, *objections.placed_partners(group, self._load, self.ledger)]
         return party if all(one.name in self._free for one in party) else []
@@ -73,14 +73,14 @@ class _Balancer:
                     return True
         return False
 
-    def _movable(self, source: str, sized: bool) -> List[List[Group]]:
+    def _movable(self, source: str, sized: bool) -> list[list[Group]]:
         here = self._load.on[source]
         parties = (self._party(self._load.groups[name]) for name in sorted(here & self._free))
         return [party for party in parties if party and sized == any(one.rules.uses for one in party)
                 and all(one.failback == "manual" and one.name in here for one in party)]
 
-    def _best(self, parties: List[List[Group]], source: str, target: str, sized: bool,
-              level: float) -> Optional[List[Group]]:
+    def _best(self, parties: list[list[Group]], source: str, target: str, sized: bool,
+              level: float) -> Optional[list[Group]]:
         """The one that leaves the fuller of both nodes least full; among equals that of the lowest priority."""
         load = self._load
         options = []
@@ -98,7 +98,7 @@ class _Balancer:
     def _takes(self, node: str, group: Group) -> bool:
         return objections.objection(group, node, self._nodes, self.ledger) is None
 
-    def _move(self, party: List[Group], target: str, why: str) -> None:
+    def _move(self, party: list[Group], target: str, why: str) -> None:
         entries = self._load.entries
         first, *partners = names = [one.name for one in party if entries[one.name].owner != target]
         self.moves.append(Move(first, tuple(partners), entries[first].owner or "", target, why))

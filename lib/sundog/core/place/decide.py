@@ -3,7 +3,7 @@
 Groups are taken by priority, then in the order of `after`, then the least flexible and the largest first.
 """
 from dataclasses import dataclass, replace
-from typing import Dict, List, Mapping, Optional, Tuple
+from typing import Mapping, Optional
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes, sentences
@@ -22,13 +22,13 @@ class Decision:
     reason: str
 
 
-def due(cluster: Cluster, ledger: Ledger) -> List[Group]:
+def due(cluster: Cluster, ledger: Ledger) -> list[Group]:
     """The groups that need a node."""
     entries = ((group, ledger.groups.get(name, NEW)) for name, group in cluster.groups.items())
     return [group for group, entry in entries if entry.state == OFFLINE and entry.wanted == ONLINE]
 
 
-def decide(cluster: Cluster, nodes: Nodes, ledger: Ledger, barred: Mapping[str, Cause]) -> Dict[str, Decision]:
+def decide(cluster: Cluster, nodes: Nodes, ledger: Ledger, barred: Mapping[str, Cause]) -> dict[str, Decision]:
     """A decision for each group that needs a node, and for each that has to stop for one.
 
     `barred`: group -> why it must not start anywhere.
@@ -43,7 +43,7 @@ class _Placer:
     """Each decision goes into a private copy of the ledger, so that the next one counts with it."""
 
     def __init__(self, cluster: Cluster, nodes: Nodes, ledger: Ledger, barred: Mapping[str, Cause]) -> None:
-        self.decisions: Dict[str, Decision] = {}
+        self.decisions: dict[str, Decision] = {}
         self._load = Load(cluster).follow(ledger.groups)
         held = {name: whys.objection(cause) for name, cause in barred.items()}
         self._nodes = replace(nodes, load=self._load, held={**nodes.held, **held})
@@ -51,7 +51,7 @@ class _Placer:
         self._barred = barred
         self._given = ledger.groups
 
-    def turn(self, group: Group) -> Tuple[int, int, int, float]:
+    def turn(self, group: Group) -> tuple[int, int, int, float]:
         rules = group.rules
         return -rules.priority, rules.depth, len(group.nodes), -self._load.share(group.nodes[0], rules.uses)
 

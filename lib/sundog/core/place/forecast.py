@@ -1,6 +1,6 @@
 """Where groups end up if every start and stop succeeds. Pure; the decisions are the leader's own (decide.py)."""
 from dataclasses import replace
-from typing import Dict, Mapping, Optional, Tuple
+from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.group.objections import Nodes
@@ -15,20 +15,20 @@ def settled(cluster: Cluster, ledger: Optional[Ledger] = None, down: Optional[Ma
     return played(cluster, Nodes(down or {}), ledger or Ledger())[0]
 
 
-def played(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> Tuple[Ledger, Dict[str, str]]:
+def played(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> tuple[Ledger, dict[str, str]]:
     """The ledger at rest, and the reason for each group that was decided on."""
     ledger, stopped, placed = played_in_steps(cluster, nodes, ledger)
     both = {name: f"{reason}; {placed[name]}" for name, reason in stopped.items() if name in placed}
     return ledger, {**placed, **both}
 
 
-def played_in_steps(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> Tuple[Ledger, Dict[str, str], Dict[str, str]]:
+def played_in_steps(cluster: Cluster, nodes: Nodes, ledger: Ledger) -> tuple[Ledger, dict[str, str], dict[str, str]]:
     """The ledger at rest, why groups have stopped on the way, and why they are where they end up."""
     members = {name: ledger.members.get(name, Member("", 0, "")) for name in cluster.nodes}
     entries = {name: ledger.groups.get(name, NEW) for name in cluster.groups}
     ledger = manual.held_back(cluster, replace(ledger, members=members, groups=entries), set())
-    stopped: Dict[str, str] = {}
-    placed: Dict[str, str] = {}
+    stopped: dict[str, str] = {}
+    placed: dict[str, str] = {}
     for _ in range(4 * len(entries) + 2):
         before = ledger
         ledger = ledger.with_groups({name: replace(entry, state=_DONE[entry.state])

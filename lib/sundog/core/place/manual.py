@@ -1,6 +1,6 @@
 """`start: manual`: a group waits for an operator when it is new, and after all hosts were down."""
 from dataclasses import replace
-from typing import Dict, Mapping, Optional, Set
+from typing import Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.cause import codes
@@ -14,9 +14,9 @@ class ColdStart:
 
     def __init__(self) -> None:
         self._boots: Optional[Mapping[str, str]] = None
-        self._epochs: Dict[str, int] = {}
+        self._epochs: dict[str, int] = {}
 
-    def interrupted(self, cluster: Cluster, ledger: Ledger, peers: Membership) -> Set[str]:
+    def interrupted(self, cluster: Cluster, ledger: Ledger, peers: Membership) -> set[str]:
         """The manual groups that have been neither started nor switched off since all hosts were down."""
         if self._boots is None:
             self._boots = {node: member.boot_id for node, member in ledger.members.items()}
@@ -31,7 +31,7 @@ class ColdStart:
         return set(self._epochs)
 
 
-def held_back(cluster: Cluster, ledger: Ledger, interrupted: Set[str]) -> Ledger:
+def held_back(cluster: Cluster, ledger: Ledger, interrupted: set[str]) -> Ledger:
     """The ledger in which manual groups that nobody has asked for are wanted offline."""
     for name, group in cluster.groups.items():
         if group.rules.start == "manual":

@@ -3,7 +3,7 @@
 A leader needs a majority of the votes. Every other node needs a network or a serial line to that leader.
 """
 from dataclasses import dataclass
-from typing import AbstractSet, Dict, FrozenSet, Iterable, List, Mapping, Optional, Set, Tuple
+from typing import AbstractSet, Iterable, Mapping, Optional
 
 from sundog.config.fields import quoted
 from sundog.config.model import Cluster, SerialLink
@@ -24,8 +24,8 @@ NO_QUORUM = "no-quorum"
 class Present:
     """Who leads, and what is out of order already."""
     leader: Optional[str] = None
-    silent_votes: FrozenSet[str] = frozenset()
-    silent_ways: FrozenSet[Tuple[str, str, str]] = frozenset()      # node, peer, link
+    silent_votes: frozenset[str] = frozenset()
+    silent_ways: frozenset[tuple[str, str, str]] = frozenset()      # node, peer, link
 
 
 @dataclass(frozen=True)
@@ -34,10 +34,10 @@ class Outage:
     votes: int                          # that the best leader has
     needed: int
     of: int
-    notes: Tuple[str, ...]
+    notes: tuple[str, ...]
 
 
-def kinds(cluster: Cluster, names: Iterable[str]) -> Dict[str, str]:
+def kinds(cluster: Cluster, names: Iterable[str]) -> dict[str, str]:
     """What each name is: node, vote, link, or path (NODE:LINK, NODE:HOLDER). Raises ConfigProblem."""
     known = {**dict.fromkeys(cluster.links, "link"), **dict.fromkeys(voters.wanted(cluster), "vote"),
              **dict.fromkeys(cluster.nodes, "node")}
@@ -79,7 +79,7 @@ def _works(node: str, way: str, failed: AbstractSet[str]) -> bool:
     return way not in failed and f"{node}:{way}" not in failed
 
 
-def _reach(cluster: Cluster, alive: List[str], failed: AbstractSet[str], present: Present) -> Dict[str, Set[str]]:
+def _reach(cluster: Cluster, alive: list[str], failed: AbstractSet[str], present: Present) -> dict[str, set[str]]:
     """Node -> the nodes that it exchanges frames with, itself too."""
     lines = [link for link in cluster.links.values() if isinstance(link, SerialLink)]
     links = {node: {link for link in (*paths.seats(cluster, node), *(one.name for one in lines if node in one.devices))

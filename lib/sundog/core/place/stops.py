@@ -3,7 +3,7 @@
 Only a stop that begins in this change of the ledger takes others along. A new rule alone stops nothing.
 """
 from dataclasses import replace
-from typing import List, Mapping
+from typing import Mapping
 
 from sundog.config.model import Group
 from sundog.core.cause import codes
@@ -66,6 +66,6 @@ def in_order(groups: Mapping[str, Group], before: Ledger, ledger: Ledger) -> Led
     return ledger
 
 
-def _stopping(group: Group, ledger: Ledger) -> List[str]:
+def _stopping(group: Group, ledger: Ledger) -> list[str]:
     return [name for name in group.rules.before if ledger.groups.get(name, NEW).state == STOPPING
             and not objections.is_lost(ledger.groups[name], ledger)]

@@ -4,7 +4,7 @@ As core/lead/relief.py: such a group moves if another node could run it now, and
 """
 from dataclasses import dataclass, replace
 from ipaddress import ip_address, ip_network
-from typing import Collection, Dict, Mapping
+from typing import Collection, Mapping
 
 from sundog.config.fields import Cidr
 from sundog.config.model import Cluster, LanLink
@@ -29,7 +29,7 @@ def addresses(cluster: Cluster, failed: Collection[str]) -> Cut:
     """`failed`: links, and paths as NODE:LINK; other names are passed over."""
     carried = [(name, resource, word.address) for name, group in cluster.groups.items() for resource in group.resources
                for word in resource.words if isinstance(word, Cidr)]
-    cut: Dict[str, Dict[str, LostAddress]] = {}
+    cut: dict[str, dict[str, LostAddress]] = {}
     for link in cluster.links.values():
         without = [node for node in cluster.nodes if link.name in failed or f"{node}:{link.name}" in failed]
         if not without or not isinstance(link, LanLink):
@@ -51,7 +51,7 @@ def unfit(nodes: Nodes, cut: Cut) -> Mapping[str, Mapping[str, str]]:
                               for node, lost in cut.items()}}
 
 
-def leaving(cluster: Cluster, nodes: Nodes, ledger: Ledger, cut: Cut) -> Dict[str, GroupEntry]:
+def leaving(cluster: Cluster, nodes: Nodes, ledger: Ledger, cut: Cut) -> dict[str, GroupEntry]:
     """The entries of the running groups that stop for another node."""
     nodes = replace(nodes, load=Load(cluster))
     found = {}

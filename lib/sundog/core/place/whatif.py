@@ -1,6 +1,6 @@
 """The answers of `sundog simulate` and `sundog balance`, as plain values for JSON. Pure."""
 from dataclasses import replace
-from typing import Any, Dict, Iterable, List, Optional
+from typing import Any, Iterable, Optional
 
 from sundog.config.model import Cluster, DiskHolder
 from sundog.core.cause import codes
@@ -11,7 +11,7 @@ from sundog.core.group.objections import Nodes
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry, Ledger
 from sundog.core.place import balance, forecast, outage, stranded
 
-Plain = Dict[str, Any]
+Plain = dict[str, Any]
 _LOST = {outage.FAILED: "it has failed", outage.DOWN: "it is not in the cluster now",
          outage.CUT_OFF: "it is cut off from the leader", outage.NO_QUORUM: "no majority of the votes is left"}
 
@@ -58,7 +58,7 @@ def _fate(before: GroupEntry, after: GroupEntry, reason: str) -> Plain:
     return {"outcome": outcome, "from": was, "to": now, "why": reason}
 
 
-def _assumed(cluster: Cluster, kinds: Dict[str, str], freed: Iterable[GroupEntry]) -> List[str]:
+def _assumed(cluster: Cluster, kinds: dict[str, str], freed: Iterable[GroupEntry]) -> list[str]:
     """What the configuration cannot tell."""
     notes = []
     fenced = sorted({entry.owner for entry in freed if entry.owner and entry.owner in cluster.fence})
@@ -71,7 +71,7 @@ def _assumed(cluster: Cluster, kinds: Dict[str, str], freed: Iterable[GroupEntry
     return notes
 
 
-def loads(cluster: Cluster, ledger: Ledger) -> Dict[str, Plain]:
+def loads(cluster: Cluster, ledger: Ledger) -> dict[str, Plain]:
     load = Load(cluster).follow(ledger.groups)
     return {node: {"groups": sorted(load.on[node]), "used": load.used[node], "capacity": dict(load.capacity[node])}
             for node in cluster.nodes}

@@ -1,5 +1,5 @@
 """Who stands for leader when, and who is beaten to meanwhile: in turns, so that one candidate gets through."""
-from typing import Collection, List, Sequence
+from typing import Collection, Sequence
 
 from sundog.config.model import Timing
 
@@ -12,7 +12,7 @@ _LONGEST_WAIT = 4                       # beats, after attempts that came to not
 WATCHERS = 2                            # the first in the order; one of them may be the leader that dies
 
 
-def order(nodes: Collection[str], voting: Collection[str]) -> List[str]:
+def order(nodes: Collection[str], voting: Collection[str]) -> list[str]:
     """Those with a vote first, by name."""
     return sorted(nodes, key=lambda node: (node not in voting, node))
 
@@ -30,7 +30,7 @@ def stagger(name: str, nodes: Collection[str], voting: Collection[str], needed: 
     return (place + 1) * min(_STAGGER, _LONGEST_STAGGER / count)
 
 
-def electors(who: Sequence[str], turn: int) -> List[str]:
+def electors(who: Sequence[str], turn: int) -> list[str]:
     """Those of `who` that are beaten to at this turn.
 
     More would drown a large cluster in heartbeats as soon as it loses its leader. Who leads tells everybody.

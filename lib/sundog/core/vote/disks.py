@@ -1,6 +1,6 @@
 """What the passive disk holders show of the writers. A disk is answered for here, by the one who reads it."""
 from dataclasses import dataclass, field
-from typing import Container, Dict, Iterable, List, Optional, Tuple
+from typing import Container, Iterable, Optional
 
 from sundog.config.model import Timing
 from sundog.core.ledger.effects import WriteDisk
@@ -10,8 +10,8 @@ from sundog.core.vote import authority, voters
 
 @dataclass
 class Disk:
-    signs: Dict[str, Block] = field(default_factory=dict)       # writer -> what was read last
-    led_at: Dict[str, float] = field(default_factory=dict)      # writer -> when it was last seen to move as a leader
+    signs: dict[str, Block] = field(default_factory=dict)       # writer -> what was read last
+    led_at: dict[str, float] = field(default_factory=dict)      # writer -> when it was last seen to move as a leader
     read_at: Optional[float] = None
     life: str = ""                      # of its label, when it was read last
     outlasts_s: float = 0.0             # authority.outlasts, of what is read there
@@ -21,7 +21,7 @@ class Disk:
 class Disks:
     def __init__(self, names: Iterable[str], me: str, timing: Timing) -> None:
         self.by_name = {name: Disk() for name in names}
-        self._orders: Dict[str, Tuple[float, int, Optional[Tuple[Ballot, Ballot, int]]]] = {}   # not answered yet
+        self._orders: dict[str, tuple[float, int, Optional[tuple[Ballot, Ballot, int]]]] = {}   # not answered yet
         self._me = me
         self.retime(timing)
 
@@ -53,7 +53,7 @@ class Disks:
         """The disks of another configuration: those that stay keep what is known of them."""
         self.by_name = {name: self.by_name.get(name) or Disk() for name in names}
 
-    def read(self, now: float, name: str, life: str, blocks: Tuple[Block, ...]) -> List[str]:
+    def read(self, now: float, name: str, life: str, blocks: tuple[Block, ...]) -> list[str]:
         """Take in what was read; returns the writers whose counters moved."""
         disk = self.by_name[name]
         if disk.life != life:

@@ -4,7 +4,7 @@ A change is two changes of the ledger: both sets together, and when both have ch
 taken from the holders' own answers: one that has come back with another life goes out and in again by the same change.
 """
 from dataclasses import dataclass, field, replace
-from typing import Container, FrozenSet, Mapping, Optional, Tuple
+from typing import Container, Mapping, Optional
 
 from sundog.core.ledger.findings import Findings
 from sundog.core.ledger.ledger import Ledger
@@ -24,10 +24,10 @@ class Present:
     agreed: bool = True
     ages: Mapping[str, float] = field(default_factory=dict)     # holder -> seconds since it acknowledged us
     waits: str = ""                     # why a change that is due waits
-    leaving: FrozenSet[str] = frozenset()       # nodes that are about to end (parting.py)
-    parting: FrozenSet[str] = frozenset()       # those of them whose votes are passed on, if they are needed
-    passive: FrozenSet[str] = frozenset()       # holders that are no nodes
-    nodes: FrozenSet[str] = frozenset()         # of the leader's configuration
+    leaving: frozenset[str] = frozenset()       # nodes that are about to end (parting.py)
+    parting: frozenset[str] = frozenset()       # those of them whose votes are passed on, if they are needed
+    passive: frozenset[str] = frozenset()       # holders that are no nodes
+    nodes: frozenset[str] = frozenset()         # of the leader's configuration
 
     @property
     def findings(self) -> Findings:
@@ -45,7 +45,7 @@ class Step:
     waits: str = ""
 
 
-def step(ledger: Ledger, wanted: Tuple[str, ...], present: Present) -> Step:
+def step(ledger: Ledger, wanted: tuple[str, ...], present: Present) -> Step:
     """The next step towards the holders that the configuration names."""
     ledger = distrusting(ledger, present.suspects)
     if not ledger.voters:
@@ -79,7 +79,7 @@ def distrusting(ledger: Ledger, suspects: Lives) -> Ledger:
     return replace(ledger, distrusted={**ledger.distrusted, **new}) if new else ledger
 
 
-def target(ledger: Ledger, wanted: Tuple[str, ...], answering: Lives) -> Lives:
+def target(ledger: Ledger, wanted: tuple[str, ...], answering: Lives) -> Lives:
     """The set to come to: a holder that is new waits outside until it answers, one that is silent stays as it is."""
     goal = {}
     for name in wanted:
@@ -129,7 +129,7 @@ def _too_few(voting: Lives, what: str, answering: Lives) -> Optional[str]:
             f"{voters.majority(voting)} are needed; silent: {', '.join(sorted(silent))}")
 
 
-def refusal(ledger: Ledger, wanted: Tuple[str, ...], answering: Lives) -> Optional[str]:
+def refusal(ledger: Ledger, wanted: tuple[str, ...], answering: Lives) -> Optional[str]:
     """Why a configuration that names these holders is not accepted: too few of them answer even if all new ones do."""
     goal: Mapping[str, str] = {name: ledger.voters.get(name) or "new" for name in wanted}
     believed = {**answering, **{name: "new" for name, life in goal.items() if life == "new"}}

@@ -2,14 +2,14 @@
 
 Blocks are durable before the answer leaves (the caller stores `blocks` when they change); counters are not kept.
 """
-from typing import Mapping, Optional, Tuple
+from typing import Mapping, Optional
 
 from sundog.config.model import Timing
 from sundog.core.ledger.frames import NO_BALLOT, Ballot, Block, Blocks
 from sundog.core.vote import authority, paxos
 from sundog.core.vote.voters import signature
 
-Run = Tuple[str, str]                   # node, boot id
+Run = tuple[str, str]                   # node, boot id
 
 
 class Holder:

@@ -1,5 +1,4 @@
 """What a candidate and leader learns of the vote holders' memories: which life answers, and which has forgotten."""
-from typing import Dict, List, Set, Tuple
 
 from sundog.core.ledger.effects import Journal
 from sundog.core.vote import voters
@@ -7,11 +6,11 @@ from sundog.core.vote import voters
 
 class Memories:
     def __init__(self) -> None:
-        self.lives: Dict[str, str] = {}                 # holder -> the life that answered last
-        self.suspects: Dict[str, str] = {}              # lives that have forgotten what they acknowledged
-        self._told: Set[Tuple[str, str]] = set()        # holders of another life, and that life
+        self.lives: dict[str, str] = {}                 # holder -> the life that answered last
+        self.suspects: dict[str, str] = {}              # lives that have forgotten what they acknowledged
+        self._told: set[tuple[str, str]] = set()        # holders of another life, and that life
 
-    def answered(self, holder: str, life: str, electorate: Tuple[voters.Lives, ...]) -> List[Journal]:
+    def answered(self, holder: str, life: str, electorate: tuple[voters.Lives, ...]) -> list[Journal]:
         """Say once of a holder that it has lost what it kept, when a candidate meets it: no leader may be there to."""
         self.lives[holder] = life
         sets = [one for one in electorate if holder in one]

@@ -4,7 +4,7 @@ Phase 1 begins a ballot at a majority of holders and learns the newest ledger th
 it again under the new ballot. Then every change, and every probe, is one more phase 2.
 """
 from dataclasses import dataclass, replace
-from typing import Dict, Iterable, Mapping, Optional, Tuple
+from typing import Iterable, Mapping, Optional
 
 from sundog.core.ledger.frames import NO_BALLOT, Ballot, Block
 from sundog.core.ledger.ledger import Ledger
@@ -34,7 +34,7 @@ def merged(kept: Optional[Block], block: Block) -> Block:
     return replace(block, mbal=kept.mbal, begun_timeout_s=kept.begun_timeout_s) if kept.mbal > block.mbal else block
 
 
-def required(blocks: Iterable[Block], before: voters.Lives) -> Tuple[voters.Lives, ...]:
+def required(blocks: Iterable[Block], before: voters.Lives) -> tuple[voters.Lives, ...]:
     """Of which sets a candidate needs a majority each: those of the newest ledger that it has found so far."""
     found = newest(blocks)
     return voters.in_force(found.ledger if found is not None else None, before)
@@ -83,11 +83,11 @@ class Writer:
         self.counter = self.led = request               # an earlier run may have led until this one started
         self.committed = 0                              # the highest version known to be chosen
         self.confirmed: Ballot = NO_BALLOT              # a majority has acknowledged a ledger under it
-        self.promises: Dict[str, Promise] = {}
-        self.acknowledged: Dict[str, Acknowledged] = {}
-        self.has_ledger: Dict[str, int] = {}                    # holder -> the version it has under this ballot
+        self.promises: dict[str, Promise] = {}
+        self.acknowledged: dict[str, Acknowledged] = {}
+        self.has_ledger: dict[str, int] = {}                    # holder -> the version it has under this ballot
         self._request = request
-        self._sent: Dict[int, Sent] = {}
+        self._sent: dict[int, Sent] = {}
 
     # ---- phases
 
@@ -102,7 +102,7 @@ class Writer:
         self.has_ledger = {}
 
     @property
-    def sets(self) -> Tuple[voters.Lives, ...]:
+    def sets(self) -> tuple[voters.Lives, ...]:
         """The sets that must accept the ledger in hand; in phase 1, that of the promises so far must promise."""
         if self.phase == WRITING:
             return voters.in_force(self.own.ledger, self.configured)

@@ -1,5 +1,5 @@
 """Who votes and who may stand, as this node knows it from its configuration and its newest ledger."""
-from typing import List, Mapping, Tuple
+from typing import Mapping
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.effects import Effect, Journal, Stored
@@ -18,7 +18,7 @@ class Roll:
     """It keeps `disks` and `arbiter` in step with that. Journal lines go into the list `out`."""
 
     def __init__(self, cluster: Cluster, boot: Boot, stored: Stored, peers: Membership, writer: Writer,
-                 out: List[Effect]) -> None:
+                 out: list[Effect]) -> None:
         self.name = writer.name
         self.life = stored.life
         self._peers = peers
@@ -50,11 +50,11 @@ class Roll:
         self.stagger_s = cluster.timing.timeout_s * candidacy.stagger(
             self.name, nodes, self._electors, voters.needs(self.electorate(), nodes))
 
-    def electors(self, turn: int) -> List[str]:
+    def electors(self, turn: int) -> list[str]:
         """Others of which one may lead next, some a turn (candidacy.electors)."""
         return candidacy.electors(self.rivals(), turn)
 
-    def rivals(self) -> List[str]:
+    def rivals(self) -> list[str]:
         """Others that may stand: with a vote, or any where passive holders may do alone."""
         return self.nodes() if voters.needs(self.electorate(), self._peers.peers) \
             else [node for node in self._peers.peers if node != self.name]
@@ -67,7 +67,7 @@ class Roll:
             self.say_distrust()
         self.configure(self._cluster)
 
-    def electorate(self) -> Tuple[voters.Lives, ...]:
+    def electorate(self) -> tuple[voters.Lives, ...]:
         """The sets that vote, as far as this node knows."""
         return voters.in_force(self.ledger, self._writer.configured)
 
@@ -90,7 +90,7 @@ class Roll:
         """Seconds since each holder acknowledged something of this ballot, by its send time."""
         return {name: now - one.at for name, one in self._writer.acknowledged.items()}
 
-    def nodes(self) -> List[str]:
+    def nodes(self) -> list[str]:
         """The other nodes to write to: those of the ballot's sets too."""
         named = {name for one in self._writer.sets for name in one}.intersection(self._peers.peers)
         return sorted((named | self._electors) - {self.name})

@@ -3,7 +3,7 @@
 A set maps a holder's name to the life that votes for it: the random id that a vote file or a partition's label got when
 it was made. A holder that has lost what it kept has another life, and is another holder. Pure.
 """
-from typing import Any, Container, Iterable, List, Mapping, Optional, Tuple, TypeVar
+from typing import Any, Container, Iterable, Mapping, Optional, TypeVar
 
 from sundog.config.model import Cluster
 from sundog.core.ledger.ledger import Ledger
@@ -22,7 +22,7 @@ PING = "ping"
 AFTER_LOSS = "+"
 
 
-def wanted(cluster: Cluster) -> Tuple[str, ...]:
+def wanted(cluster: Cluster) -> tuple[str, ...]:
     """The holders that the configuration names: nodes with a vote, then the passive ones, by name; then the arbiter."""
     return (*sorted(node.name for node in cluster.nodes.values() if node.votes), *sorted(cluster.holders),
             *((ARBITER,) if cluster.arbiter is not None else ()))
@@ -33,7 +33,7 @@ def configured(cluster: Cluster) -> Lives:
     return dict.fromkeys(wanted(cluster), ANY)
 
 
-def in_force(ledger: Optional[Ledger], before: Lives) -> Tuple[Lives, ...]:
+def in_force(ledger: Optional[Ledger], before: Lives) -> tuple[Lives, ...]:
     """The sets of which a majority each must accept `ledger`; `before`: the set while no ledger names one.
 
     Two during a change: a change of voters is chosen by the old set and by the new one (Ongaro & Ousterhout, 2014, In
@@ -53,14 +53,14 @@ def majority(voters: Lives) -> int:
     return len(voters) // 2 + 1
 
 
-def reached(sets: Iterable[Lives], values: Mapping[str, Tuple[str, Value]]) -> Optional[Value]:
+def reached(sets: Iterable[Lives], values: Mapping[str, tuple[str, Value]]) -> Optional[Value]:
     """The highest value that a majority of every set has reached, or passed; None: one set has no majority.
 
     `values`: holder -> the life that answered, and its value.
     """
     lowest: Any = None
     for voters in sets:
-        counted: List[Any] = sorted((values[holder][1] for holder, named in voters.items()
+        counted: list[Any] = sorted((values[holder][1] for holder, named in voters.items()
                                      if holder in values and counts(named, values[holder][0])), reverse=True)
         if len(counted) < majority(voters):
             return None

@@ -2,7 +2,7 @@
 
 Effects are appended to the list that the node gives; `chosen` and `elected` tell the node what came of a step.
 """
-from typing import List, Optional, Set
+from typing import Optional
 
 from sundog.config.model import Cluster
 from sundog.core.ledger import generations
@@ -24,7 +24,7 @@ _PATIENCE_BEATS = 3
 
 class Voting:
     def __init__(self, cluster: Cluster, name: str, boot: Boot, stored: Stored, peers: Membership,
-                 out: List[Effect]) -> None:
+                 out: list[Effect]) -> None:
         self.name = name
         self.run = (name, boot.boot_id)
         self._out = out
@@ -43,7 +43,7 @@ class Voting:
         self.generation = generations.of_ballot(stored.highest)         # the latest that this node has heard of
         self.blocks = stored.blocks
         self._holder: Optional[Holder] = None
-        self._refused: Set[str] = set()
+        self._refused: set[str] = set()
         self._overtaken = False                         # one of those has promised a higher ballot
         self._turn = candidacy.Turn(cluster.timing)
         self._renewed_at = float("-inf")                # when the last ballot was begun in the middle of a leadership
@@ -274,7 +274,7 @@ class Voting:
             led_at = now - (body.leader_age_s or 0.0)
             self._accept(now, holder, sent, Promise(paxos.newest(body.blocks), led_at, body.life))
 
-    def disk_answered(self, now: float, event: DiskAnswered) -> List[str]:
+    def disk_answered(self, now: float, event: DiskAnswered) -> list[str]:
         """A disk was written and read; returns the nodes whose pulse was seen on it."""
         self.disks.answered(event.holder, event.request)
         if event.blocks is None or event.holder not in self.disks.by_name:

@@ -1,5 +1,4 @@
 """Since when a node is heard, or silent: for the operator's eyes, nothing is decided by it."""
-from typing import Dict, List
 
 
 class Presence:
@@ -8,15 +7,15 @@ class Presence:
     def __init__(self, timeout_s: float, began_at: float) -> None:
         self.timeout_s = timeout_s
         self.began_at = began_at
-        self._up_since: Dict[str, float] = {}
-        self._last: Dict[str, float] = {}
+        self._up_since: dict[str, float] = {}
+        self._last: dict[str, float] = {}
 
     def heard(self, name: str, now: float) -> None:
         if now - self._last.get(name, float("-inf")) > self.timeout_s:
             self._up_since[name] = now
         self._last[name] = now
 
-    def heard_lately(self, now: float) -> List[str]:
+    def heard_lately(self, now: float) -> list[str]:
         return [name for name, at in self._last.items() if now - at <= self.timeout_s]
 
     def since_s(self, name: str, up: bool, now: float) -> float:

@@ -5,7 +5,7 @@ Kept in a file that a boot empties, so that it is known after a restart of the d
 import json
 import os
 import time
-from typing import Any, Dict, List, Mapping, NamedTuple
+from typing import Any, Mapping, NamedTuple
 
 from sundog.core.ledger.ledger import GroupEntry
 
@@ -27,7 +27,7 @@ class Since:
     def __init__(self, path: str) -> None:
         self.path = path
         self._groups: Mapping[str, GroupEntry] = {}
-        self._rows: Dict[str, Row] = _read(path)
+        self._rows: dict[str, Row] = _read(path)
 
     def follow(self, now: float, groups: Mapping[str, GroupEntry], late: bool = False) -> None:
         """`late`: this host was not there when it came about."""
@@ -36,7 +36,7 @@ class Since:
         before = self._groups
         self._groups = groups
         clock = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
-        rows: Dict[str, Row] = {}
+        rows: dict[str, Row] = {}
         for name, entry in groups.items():
             if entry is before.get(name):
                 rows[name] = self._rows[name]
@@ -59,7 +59,7 @@ class Since:
             # It is only lost to the next run of the daemon.
             return
 
-    def told(self, now: float, group: str) -> Dict[str, Any]:
+    def told(self, now: float, group: str) -> dict[str, Any]:
         row = self._rows.get(group)
         if row is None:
             return {"since_s": None, "since": None, "why_since": None}
@@ -67,11 +67,11 @@ class Since:
                 **{key: True for key in ("earlier", "why_earlier") if getattr(row, key)}}
 
 
-def _read(path: str) -> Dict[str, Row]:
+def _read(path: str) -> dict[str, Row]:
     """What the run before has kept in this boot; nothing if there is none, or it is no such file."""
     try:
         with open(path, encoding="utf-8") as file:
-            kept: Dict[str, List[Any]] = json.load(file)
+            kept: dict[str, list[Any]] = json.load(file)
         return {name: Row(str(state), str(why), float(at), str(since), str(why_since), *map(bool, earlier))
                 for name, (state, why, at, since, why_since, *earlier) in kept.items()}
     except (OSError, ValueError, TypeError, AttributeError):

@@ -4,7 +4,7 @@ import json
 import os
 import sys
 from functools import partial
-from typing import Any, Dict
+from typing import Any
 
 from sundog import version
 from sundog.daemon.tasks import in_thread
@@ -24,7 +24,7 @@ class Children:
         self._slots = asyncio.Semaphore(MOST_AT_ONCE)
         self._calls = 0
 
-    async def call(self, function: str, limit_s: float = 25.0, **words: Any) -> Dict[str, Any]:
+    async def call(self, function: str, limit_s: float = 25.0, **words: Any) -> dict[str, Any]:
         """What "module:function" returns for `words`. Raises SundogError, also the function's own."""
         if self._calls >= MOST_WAITING:
             raise SundogError(f"the coordinator works on {MOST_WAITING} such requests already", "try again")
@@ -38,7 +38,7 @@ class Children:
         if done.timed_out or len(done.out) > _LARGEST:
             raise SundogError(f"the answer takes more than {limit_s:g} s or {_LARGEST >> 20} MiB", "ask for less")
         try:
-            answer: Dict[str, Any] = json.loads(done.out)
+            answer: dict[str, Any] = json.loads(done.out)
         except ValueError:
             raise SundogError(f"{function} ended with status {done.rc}", said=done.last_line) from None
         if not done.ok:

@@ -1,10 +1,10 @@
 """What the daemon's loop and its control socket know of each other."""
-from typing import Any, Callable, Dict, Mapping, Protocol, Tuple
+from typing import Any, Callable, Mapping, Protocol
 
 from sundog.config.model import Cluster
 from sundog.daemon.monitors.watched import Watched
 
-Answer = Dict[str, Any]
+Answer = dict[str, Any]
 
 
 class Socket(Protocol):
@@ -36,7 +36,7 @@ class Desk:
         """False: a method that has failed is not to be tried again."""
         raise NotImplementedError
 
-    def identified(self, group: str, known: Dict[str, str]) -> None:
+    def identified(self, group: str, known: dict[str, str]) -> None:
         """What a resource of the group is told by from others of its name."""
         raise NotImplementedError
 
@@ -64,7 +64,7 @@ class Desk:
         return ""
 
     async def request(self, op: str, group: str, node: str = "", digest: str = "",
-                      voters: Tuple[str, ...] = ()) -> Answer:
+                      voters: tuple[str, ...] = ()) -> Answer:
         raise NotImplementedError
 
     async def fence(self, request: str, node: str) -> Answer:

@@ -1,5 +1,5 @@
 """What `sundog link list` is told: who hears whom on which link, the whole cluster; plain values for JSON."""
-from typing import Any, Dict, List, Optional
+from typing import Any, Optional
 
 from sundog.config.sections import paths
 from sundog.core.lead import links
@@ -7,7 +7,7 @@ from sundog.daemon.answers import pulses
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
 
-Plain = Dict[str, Any]
+Plain = dict[str, Any]
 UNKNOWN = "unknown"
 
 
@@ -17,13 +17,13 @@ async def matrix(daemon: Coordinator) -> Plain:
     The leader has it from every node's heartbeats. Without one this node knows its own side only; the rest is unknown.
     """
     leader = daemon.node.leader
-    said: Dict[str, Dict[str, float]] = {}
+    said: dict[str, dict[str, float]] = {}
     if leader is not None:
         try:
             said = (await daemon.request("links", ""))["silent"]
         except NotPermitted:
             leader = None
-    rows: List[Plain] = []
+    rows: list[Plain] = []
     for node in daemon.cluster.nodes:
         for peer in daemon.cluster.nodes:
             if node != peer:
@@ -32,7 +32,7 @@ async def matrix(daemon: Coordinator) -> Plain:
     return {"leader": leader, "node": daemon.name, "links": rows}
 
 
-def _row(daemon: Coordinator, said: Dict[str, Dict[str, float]], node: str, peer: str, link: str) -> Plain:
+def _row(daemon: Coordinator, said: dict[str, dict[str, float]], node: str, peer: str, link: str) -> Plain:
     silent = daemon.node.links.silent(daemon.loop.time()) if node == daemon.name else said.get(node, {})
     for_s = silent.get(f"{peer}/{link}")
     if node == daemon.name:

@@ -1,6 +1,6 @@
 """How far a group is that starts, stops or is restarted on this host, as `sundog status` tells it."""
 import time
-from typing import Dict, Mapping
+from typing import Mapping
 
 from sundog.daemon.groups.execute import Execution
 from sundog.daemon.groups.track import ACTIVATING, DEACTIVATING, RESTARTING, RETURNING
@@ -9,7 +9,7 @@ _WORDS: Mapping[str, str] = {ACTIVATING: "starting", DEACTIVATING: "stopping", R
                              RETURNING: "starting again"}
 
 
-def under_way(execution: Execution, group: str) -> Dict[str, str]:
+def under_way(execution: Execution, group: str) -> dict[str, str]:
     """What is done with it, and what that waits for; nothing where nothing is under way here."""
     track = execution.tracks.get(group)
     if track is None or track.phase not in _WORDS:

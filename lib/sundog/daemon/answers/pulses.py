@@ -4,7 +4,7 @@ Whoever has a lease writes and reads every partition each beat. A peer's silence
 node's reads succeed (else that is DISK-FAILED here), somebody leads, and the peer is in the cluster and heard on a
 link: who has no lease shows no pulse. Instants are seconds of the node's clock.
 """
-from typing import Callable, Dict, Mapping, Optional, Set, Tuple
+from typing import Callable, Mapping, Optional
 
 from sundog.config.model import Cluster
 from sundog.config.sections import paths
@@ -15,11 +15,11 @@ from sundog.core.node import Node
 DISK = "disk:"
 
 _LOOKS = 4                              # within L
-Way = Tuple[str, str]                   # peer, link
+Way = tuple[str, str]                   # peer, link
 Tell = Callable[[str, str, str, str, str], None]        # code, severity, text, group, node
 
 
-def links(cluster: Cluster) -> Tuple[str, ...]:
+def links(cluster: Cluster) -> tuple[str, ...]:
     """The partitions of a configuration, as links."""
     return tuple(DISK + name for name in paths.pulsing(cluster))
 
@@ -31,9 +31,9 @@ class Pulses:
         self.node = node
         self.tell = tell
         self._look_at = NEVER
-        self._due_since: Dict[str, float] = {}          # peer -> since when it should show a pulse, without a break
-        self._reads_since: Dict[str, float] = {}        # link -> since when this node reads it, without a break
-        self._lost: Set[Way] = set()                    # what was told
+        self._due_since: dict[str, float] = {}          # peer -> since when it should show a pulse, without a break
+        self._reads_since: dict[str, float] = {}        # link -> since when this node reads it, without a break
+        self._lost: set[Way] = set()                    # what was told
 
     def look(self, now: float, cluster: Cluster) -> None:
         """Tell what has changed since the last look; asked more than four times in L it does not look."""
@@ -47,7 +47,7 @@ class Pulses:
         self._due_since = {peer: self._due_since.get(peer, now) for peer in due}
         self._reads_since = {link: self._reads_since.get(link, now) for link in reads}
         patience_s = self.node.links.patience_s + cluster.timing.timeout_s
-        unseen: Dict[Way, float] = {}
+        unseen: dict[Way, float] = {}
         for way in ((peer, link) for peer in heard for link in disks):
             at = heard[way[0]].get(way[1], NEVER)
             if at > now - patience_s:

@@ -1,6 +1,6 @@
 """Runs monitord/query.py for the coordinator, and gathers the same answer from other hosts."""
 import asyncio
-from typing import Any, Awaitable, Callable, Dict, Mapping, Sequence
+from typing import Any, Awaitable, Callable, Mapping, Sequence
 
 from sundog.config.model import Monitor
 from sundog.daemon.answers.child import Children
@@ -23,7 +23,7 @@ class Queries:
         self._node = node
         self._ask_all = ask_all
         # Each kind has its own queue: readers of history must not hold up a comparison that decides a move.
-        self._children: Dict[str, Children] = {}
+        self._children: dict[str, Children] = {}
 
     async def run(self, kind: str, within_s: float = 0.0, **words: Any) -> Plain:
         """`kind` is a function of monitord/query.py. Raises SundogError."""

@@ -1,6 +1,6 @@
 """What `sundog quorum status` is told: who votes, who answers, which change is under way; plain values for JSON."""
 import time
-from typing import Any, Dict, Optional, Tuple
+from typing import Any, Optional
 
 from sundog.config.model import DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.config.witness import DIRECTORY
@@ -9,7 +9,7 @@ from sundog.core.vote import voters
 from sundog.daemon.coordinator import Coordinator
 from sundog.errors import NotPermitted
 
-Plain = Dict[str, Any]
+Plain = dict[str, Any]
 _OLDER = "never votes again: what it kept is older than what it acknowledged"
 
 
@@ -22,7 +22,7 @@ async def quorum(daemon: Coordinator) -> Plain:
     ledger = daemon.node.ledger
     leader = node.leader
     waits = ""
-    heard: Dict[str, Tuple[float, str]] = {}
+    heard: dict[str, tuple[float, str]] = {}
     if leader is not None:
         try:
             found = await daemon.request("quorum", "")
@@ -81,7 +81,7 @@ def _outvoted(daemon: Coordinator) -> str:
             f"{', '.join(silent)}")
 
 
-def _holder(daemon: Coordinator, name: str, heard: Optional[Tuple[float, str]], leader: Optional[str]) -> Plain:
+def _holder(daemon: Coordinator, name: str, heard: Optional[tuple[float, str]], leader: Optional[str]) -> Plain:
     ledger = daemon.node.ledger
     named = ledger.next_voters.get(name, ledger.voters.get(name, ""))
     seen = daemon.node.voting.memories.lives.get(name, "")
@@ -123,7 +123,7 @@ def _remedy(daemon: Coordinator, name: str) -> str:
             "After 'sundog node replace', only join and start the new installation")
 
 
-def _arbiter(daemon: Coordinator) -> Tuple[bool, str]:
+def _arbiter(daemon: Coordinator) -> tuple[bool, str]:
     """The arbiter's vote is given on each node by itself: this says how it stands on this one."""
     if not daemon.pinger.state().get("reached"):
         return False, f"too few targets answer here: {daemon.pinger.line()}"
@@ -136,8 +136,8 @@ def _arbiter(daemon: Coordinator) -> Tuple[bool, str]:
     return True, f"stands by: {daemon.pinger.line()}"
 
 
-def _state(daemon: Coordinator, name: str, named: str, seen: str, heard: Optional[Tuple[float, str]],
-           leader: Optional[str], ledger: Ledger) -> Tuple[bool, str]:
+def _state(daemon: Coordinator, name: str, named: str, seen: str, heard: Optional[tuple[float, str]],
+           leader: Optional[str], ledger: Ledger) -> tuple[bool, str]:
     """Return whether the voter answers with a vote that counts, and its state in words."""
     if seen and ledger.distrusted.get(name) == seen or name == daemon.name and daemon.node.voting.roll.distrust:
         return False, f"{_OLDER}; {_remedy(daemon, name)}"

@@ -1,6 +1,6 @@
 """Requests of this node to the leader, each waiting for its answer."""
 import asyncio
-from typing import Callable, Dict, Mapping, Tuple
+from typing import Callable, Mapping
 
 from sundog.core.cause import codes, legacy
 from sundog.core.ledger import effects, events
@@ -17,10 +17,10 @@ class Requests:
         self.boot = boot
         self.happen = happen
         self._asks = 0
-        self._answers: Dict[str, "asyncio.Future[effects.AnswerRequest]"] = {}
+        self._answers: dict[str, "asyncio.Future[effects.AnswerRequest]"] = {}
 
     async def request(self, op: str, group: str, node: str, digest: str,
-                      voters: Tuple[str, ...], extends: Mapping[str, Tuple[str, ...]]) -> effects.AnswerRequest:
+                      voters: tuple[str, ...], extends: Mapping[str, tuple[str, ...]]) -> effects.AnswerRequest:
         """Ask the leader; raises NotPermitted with its refusal."""
         self._asks += 1
         # The ledger names requests for ever: the count of starts comes again after a backup, a boot id does not.

@@ -1,6 +1,6 @@
 """What `sundog status` and `sundog explain` are told, as plain values for JSON."""
 import time
-from typing import Any, Callable, Dict, List, Mapping
+from typing import Any, Callable, Mapping
 
 from sundog.config import time_limits
 from sundog.config.model import Group
@@ -20,7 +20,7 @@ from sundog.health import groups
 from sundog.health.evidence import Evidence, NodeReport
 from sundog.health.model import Assessment
 
-Plain = Dict[str, Any]
+Plain = dict[str, Any]
 
 
 class UnknownGroup(SundogError):
@@ -28,7 +28,7 @@ class UnknownGroup(SundogError):
     code = "unknown-group"
 
 
-def status(daemon: Coordinator, assessment: Assessment, untrusted_probes: Callable[[Group], List[str]]) -> Plain:
+def status(daemon: Coordinator, assessment: Assessment, untrusted_probes: Callable[[Group], list[str]]) -> Plain:
     """The whole cluster as this node knows it. Durations are seconds."""
     node = daemon.node
     now = daemon.loop.time()
@@ -102,7 +102,7 @@ def _group(daemon: Coordinator, name: str, entry: GroupEntry, load: Load) -> Pla
                          for failure in entry.failures]}
 
 
-def _resources(daemon: Coordinator, group: Group, entry: GroupEntry, evidence: Evidence) -> Dict[str, str]:
+def _resources(daemon: Coordinator, group: Group, entry: GroupEntry, evidence: Evidence) -> dict[str, str]:
     """Of a group on another node, the ledger implies the states, and the owner reports the exceptions."""
     seen: Mapping[str, str] = {}
     if entry.owner is None or entry.owner == daemon.name:
@@ -116,7 +116,7 @@ def _resources(daemon: Coordinator, group: Group, entry: GroupEntry, evidence: E
     return {resource.name: seen.get(resource.name, implied) for resource in group.resources}
 
 
-def _strays(entry: GroupEntry) -> List[Plain]:
+def _strays(entry: GroupEntry) -> list[Plain]:
     return [{"node": stray.node, "adoptable": stray.adoptable, "text": str(stray)} for stray in entry.strays]
 
 

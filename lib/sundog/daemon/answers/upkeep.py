@@ -1,19 +1,19 @@
 """What status tells of time-outs, stopped coordinators and versions, as plain values for JSON."""
-from typing import Any, Dict, List
+from typing import Any
 
 from sundog.config.model import Timing
 from sundog.core.ledger.ledger import Ledger
 from sundog.core.ledger.timeouts import subject
 from sundog.version import VERSION
 
-Plain = Dict[str, Any]
+Plain = dict[str, Any]
 
 
 def timeouts(ledger: Ledger, timing: Timing) -> Plain:
     return {"timeout_s": timing.timeout_s, "lease_s": ledger.lease_s(timing), "wait_s": ledger.wait_s(timing)}
 
 
-def stretches(ledger: Ledger) -> List[Plain]:
+def stretches(ledger: Ledger) -> list[Plain]:
     """As rows of `maintenance`."""
     return [{"what": subject(group), "done": f"stretched {one.factor:g} times", "reason": one.reason, "by": one.by,
              "since": one.since, "until": one.until, "fail_over": True, "factor": one.factor, "group": group,

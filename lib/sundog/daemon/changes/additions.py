@@ -1,6 +1,6 @@
 """Waits for resources that were added to running groups, or restarted in them. Only their owners know how they fare."""
 import asyncio
-from typing import Dict, List, Mapping, Set, Tuple
+from typing import Mapping
 
 from sundog.config import time_limits
 from sundog.daemon.changes.impact import owner
@@ -13,8 +13,8 @@ _MORE_FOR_A_GROUP_S = 0.02
 _SLOWEST_S = 3.0
 
 
-async def unstarted(daemon: Daemon, added: Mapping[str, List[str]],
-                    failures: Mapping[str, Set[Tuple[str, int]]]) -> Dict[str, str]:
+async def unstarted(daemon: Daemon, added: Mapping[str, list[str]],
+                    failures: Mapping[str, set[tuple[str, int]]]) -> dict[str, str]:
     """By group, why one of these resources has not started. A group that is stopped meanwhile is left out.
 
     `failures`: by group, those that it had before the change. Recovery may move it before its owner is asked.

@@ -1,7 +1,7 @@
 """Carries out one change of the configuration: stops what it concerns, puts it in force, and waits for the starts."""
 import asyncio
 from functools import partial
-from typing import Any, Collection, Dict, List, Mapping, Optional
+from typing import Any, Collection, Mapping, Optional
 
 from sundog.config.diff import Diff, affected, diff
 from sundog.config.model import Cluster
@@ -23,7 +23,7 @@ _POLL_S = 0.05
 #: The leader needs a heartbeat or two to learn that an owner has given something up.
 _RELEASED_WITHIN = 3                    # timeouts
 
-Answer = Dict[str, Any]
+Answer = dict[str, Any]
 
 
 def must_be_alone(daemon: Daemon, own: Collection[str] = ()) -> None:
@@ -35,7 +35,7 @@ def must_be_alone(daemon: Daemon, own: Collection[str] = ()) -> None:
                               f"wait for its end: 'sundog status --watch'; 'sundog group online {name}' calls it off")
 
 
-def to_stop(daemon: Daemon, old: Cluster, new: Cluster, change: Diff, base: Optional[int]) -> List[str]:
+def to_stop(daemon: Daemon, old: Cluster, new: Cluster, change: Diff, base: Optional[int]) -> list[str]:
     """The groups that stop as a whole. Raises SundogError where the change would be refused anyway."""
     settlement = daemon.settlement
     ledger = daemon.node.ledger
@@ -89,7 +89,7 @@ class Change:
                   and (ledger.groups[name].restarter or not impact.owner(ledger, name))]
         self.restart: Restart = Restart(daemon, whole, old, undone.restart.homes if undone else {})
         #: By group, why the change has to be undone: its verification has failed, or it is stuck halfway.
-        self.unhealthy: Dict[str, str] = {}
+        self.unhealthy: dict[str, str] = {}
 
     async def protect_healthy_groups(self) -> None:
         """Have `finish` verify the groups that the change concerns, that are healthy, and that are to run after."""
@@ -153,7 +153,7 @@ class Change:
                 raise SundogError(f"nothing was applied: group {name} is in use: {'; '.join(found)}",
                                   f"end that use, or first run 'sundog group offline {name} --anyway'")
 
-    async def _not_taken(self, version: int, groups: Collection[str]) -> Dict[str, str]:
+    async def _not_taken(self, version: int, groups: Collection[str]) -> dict[str, str]:
         """Wait until the owners of these groups have the configuration. By group, why its owner has not."""
         owners = {name: impact.owner(self.daemon.node.ledger, name) or "" for name in groups}
         failures = await self.daemon.layouts.after_apply(version, set(owners.values())) if owners else []
@@ -189,7 +189,7 @@ class Change:
         not_started = await unstarted(daemon, starting, self._failures)
         return {"failed": {**not_back, **not_started, **layouts.by_group(failures)}, "layout_failures": failures}
 
-    def _starts(self) -> Mapping[str, List[str]]:
+    def _starts(self) -> Mapping[str, list[str]]:
         """By group that stays online, the resources that start."""
         return {name: [one.name for one in self.new.groups[name].resources
                        if one not in self.old.groups[name].resources or one.name in self._stops.get(name, ())]

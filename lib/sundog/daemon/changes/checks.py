@@ -6,7 +6,7 @@ a coordinator from starting. Elsewhere it is a warning.
 import asyncio
 from dataclasses import replace
 from functools import partial
-from typing import Any, Callable, Dict, List, Mapping, Set
+from typing import Any, Callable, Mapping
 
 from sundog import alert
 from sundog.config.model import Cluster, Group, Resource, ZooKeeperHolder
@@ -29,10 +29,10 @@ _TRAVEL_S = 10.0
 #: Things on which other resources of the group may stand.
 _FOUNDATIONS = ("pool ", "dataset ", "mountpoint ", "vnic ")
 
-Verdict = Dict[str, Any]
+Verdict = dict[str, Any]
 
 
-async def on_every_host(daemon: Daemon, new: Cluster) -> Dict[str, Verdict]:
+async def on_every_host(daemon: Daemon, new: Cluster) -> dict[str, Verdict]:
     """By node: checked, errors, warnings. A host that is down gets the configuration when it is back."""
     request = {"op": "check", "source": new.source, "files": dict(new.files)}
     own, others = await asyncio.gather(on_this_host(daemon, new.source, new.files), daemon.peers.ask_all(
@@ -70,7 +70,7 @@ async def on_this_host(daemon: Daemon, source: str, files: Mapping[str, str]) ->
     findings = [*more, *(Finding(group, text, False) for group, problems in found.items() for text in problems)]
     is_error = {f"group {one.group}: {one.text}": one.is_conflict or one.group in active
                 for one in reversed(findings) if not one.is_adoptable}
-    lacks: Dict[str, List[str]] = {}
+    lacks: dict[str, list[str]] = {}
     for one in dict.fromkeys(findings):
         if not one.is_adoptable and not is_error[f"group {one.group}: {one.text}"]:
             lacks.setdefault(one.group, []).append(one.text)
@@ -81,7 +81,7 @@ async def on_this_host(daemon: Daemon, source: str, files: Mapping[str, str]) ->
             "unfit": sorted({one.group for one in findings} - {one.group for one in findings if one.is_adoptable})}
 
 
-async def dry_start(daemon: Daemon, cluster: Cluster, groups: List[Group]) -> Dict[str, List[str]]:
+async def dry_start(daemon: Daemon, cluster: Cluster, groups: list[Group]) -> dict[str, list[str]]:
     """What would keep each of the groups from starting on this host. Raises SundogError."""
     known = {group.name: daemon.node.known(group.name) for group in groups}
     return dict(await _in_time(daemon, partial(daemon.execution.smf.dry_start, cluster, daemon.name, groups, known)))
@@ -99,7 +99,7 @@ def refusal(verdicts: Mapping[str, Verdict]) -> str:
     return "; ".join(f"{node}: {text}" for node, verdict in verdicts.items() for text in verdict["errors"])
 
 
-def _new_here(old: Cluster, new: Cluster, node: str) -> List[Group]:
+def _new_here(old: Cluster, new: Cluster, node: str) -> list[Group]:
     """The groups, cut down to the resources and monitors that are new to this host."""
     found = []
     for group in (group for group in new.groups.values() if node in group.nodes):
@@ -112,7 +112,7 @@ def _new_here(old: Cluster, new: Cluster, node: str) -> List[Group]:
     return found
 
 
-def _plans(daemon: Daemon, new: Cluster, groups: List[Group]) -> List[Planned]:
+def _plans(daemon: Daemon, new: Cluster, groups: list[Group]) -> list[Planned]:
     """Which checks each resource of `groups` can have on this host."""
     old = daemon.settlement.cluster
     active = daemon.execution.active()
@@ -134,14 +134,14 @@ def _plans(daemon: Daemon, new: Cluster, groups: List[Group]) -> List[Planned]:
     return plans
 
 
-def _is_supported(group: Group, resource: Resource, up: Set[str]) -> bool:
+def _is_supported(group: Group, resource: Resource, up: set[str]) -> bool:
     """Do the resources run here that it needs, and those whose storage or link it may use without saying so?"""
     foundations = {one.name for one in group.resources if any(thing.startswith(_FOUNDATIONS) for thing in one.holds)}
     above = needing(group, resource.name)
     return bool(up or group.rules.independent) and (needed(group, resource) | foundations) - above <= up
 
 
-def _with_preflight(groups: List[Group], plans: List[Planned]) -> List[Group]:
+def _with_preflight(groups: list[Group], plans: list[Planned]) -> list[Group]:
     without = {(one.group.name, one.resource.name) for one in plans if not one.has_preflight}
     found = [replace(group, resources=tuple(one for one in group.resources if (group.name, one.name) not in without))
              for group in groups]
@@ -161,7 +161,7 @@ def _refuse_homeless(daemon: Daemon, new: Cluster, verdicts: Mapping[str, Verdic
             first["errors"].append(f"group {name} could start on none of its nodes: {'; '.join(lacks)}")
 
 
-def _boot_refusals(old: Cluster, new: Cluster) -> List[str]:
+def _boot_refusals(old: Cluster, new: Cluster) -> list[str]:
     """What this host lacks for a new vote holder, without which its coordinator would not start again."""
     try:
         for name, holder in new.holders.items():
@@ -173,14 +173,14 @@ def _boot_refusals(old: Cluster, new: Cluster) -> List[str]:
     return []
 
 
-def _left(cluster: Cluster) -> Dict[str, str]:
+def _left(cluster: Cluster) -> dict[str, str]:
     """What its resources would leave behind if they were taken out -> their group."""
     types = RESOURCES.names()           # a type whose file is gone must not hold up the change that drops it
     return {str(leaves(one.params)): group.name for group in cluster.groups.values() for one in group.resources
             if one.type in types and (leaves := RESOURCES.hook(one.type, "leaves")) is not None}
 
 
-def _alerts_lack(new: Cluster) -> List[str]:
+def _alerts_lack(new: Cluster) -> list[str]:
     """Never an error: no group needs an alert to run."""
     return [f"alert {name}: {text}" for name, one in new.alerts.items() for text in alert.lacks(one.type, one.params)]
 

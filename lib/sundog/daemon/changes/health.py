@@ -1,5 +1,5 @@
 """Is a group healthy, by its owner's status? Pure."""
-from typing import Any, Iterator, List, Mapping, NamedTuple, Set, Tuple
+from typing import Any, Iterator, Mapping, NamedTuple
 
 from sundog.config.model import Group
 from sundog.core.cause.legacy import is_unverified
@@ -28,12 +28,12 @@ def is_healthy(seen: Seen) -> bool:
         and all(row["state"] != BAD for _, row in _checks(seen))
 
 
-def inconclusive(seen: Seen) -> Set[str]:
+def inconclusive(seen: Seen) -> set[str]:
     """The checks that cannot tell. If they could not before a change, that says nothing of the change."""
     return {name for name, row in _checks(seen) if row["state"] == UNKNOWN}
 
 
-def judge(group: Group, seen: Seen, online_s: float, has_started: bool, ignored: Set[str]) -> Health:
+def judge(group: Group, seen: Seen, online_s: float, has_started: bool, ignored: set[str]) -> Health:
     """After a change. `online_s`: since all its resources are online. `has_started`: some of them for this change."""
     states = seen.get("resources", {})
     broken = [name for name, state in states.items() if state == MAINTENANCE]
@@ -41,12 +41,12 @@ def judge(group: Group, seen: Seen, online_s: float, has_started: bool, ignored:
         return Health(failure=f"{', '.join(broken)} does not start")
     found = [_judge_check(group, name, row, online_s, has_started) for name, row in _checks(seen)
              if row["state"] == BAD or row["state"] not in (GOOD, OFF) and name not in ignored]
-    pending: List[str] = [f"{name} is {state}" for name, state in states.items() if state != ONLINE]
+    pending: list[str] = [f"{name} is {state}" for name, state in states.items() if state != ONLINE]
     pending += [one.pending for one in found if one.pending]
     return Health("; ".join(one.failure for one in found if one.failure), ", ".join(pending))
 
 
-def _checks(seen: Seen) -> Iterator[Tuple[str, Seen]]:
+def _checks(seen: Seen) -> Iterator[tuple[str, Seen]]:
     """Those whose verdict counts."""
     yield from seen.get("watch", {}).items()
     yield from ((name, row) for name, row in seen.get("monitors", {}).items() if row.get("acts", True))

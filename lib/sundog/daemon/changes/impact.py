@@ -1,6 +1,6 @@
 """What a new configuration does to each group, and for how long. Pure."""
 from dataclasses import replace
-from typing import Collection, Iterator, List, Mapping, NamedTuple, Optional, Tuple
+from typing import Collection, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.config.diff import Diff, affected
 from sundog.config.model import Cluster, Group
@@ -27,9 +27,9 @@ class Impact(NamedTuple):
     to: Optional[str]
     why: str
     seconds: Optional[float] = None
-    stops: Tuple[str, ...] = ()
-    starts: Tuple[str, ...] = ()
-    keeps: Tuple[str, ...] = ()
+    stops: tuple[str, ...] = ()
+    starts: tuple[str, ...] = ()
+    keeps: tuple[str, ...] = ()
 
 
 def owner(ledger: Ledger, group: str) -> Optional[str]:
@@ -37,12 +37,12 @@ def owner(ledger: Ledger, group: str) -> Optional[str]:
     return None if entry.state == OFFLINE else entry.owner
 
 
-def must_stop(change: Diff, ledger: Ledger, extended: Collection[str]) -> List[str]:
+def must_stop(change: Diff, ledger: Ledger, extended: Collection[str]) -> list[str]:
     """The groups that have to be offline for the change, and are not."""
     return [name for name in change.removed + change.changed if name not in extended and owner(ledger, name)]
 
 
-def dependents(cluster: Cluster, ledger: Ledger, groups: Collection[str]) -> List[str]:
+def dependents(cluster: Cluster, ledger: Ledger, groups: Collection[str]) -> list[str]:
     """The running groups that stop with these, because they run `after` one of them."""
     found = set(groups)
     while True:
@@ -53,7 +53,7 @@ def dependents(cluster: Cluster, ledger: Ledger, groups: Collection[str]) -> Lis
 
 
 def impacts(old: Cluster, new: Cluster, change: Diff, ledger: Ledger, extended: Collection[str],
-            times: Mapping[str, Times]) -> List[Impact]:
+            times: Mapping[str, Times]) -> list[Impact]:
     """The gravest first; a group that the change does not concern is left out."""
     stopped = must_stop(change, ledger, extended)
     waiting = dependents(old, ledger, stopped)
@@ -113,7 +113,7 @@ def _nodes(cluster: Cluster, ledger: Ledger) -> Nodes:
     return Nodes({**down, **upkeep.away(ledger, cluster.nodes)}, held=upkeep.keeps(ledger, cluster.groups))
 
 
-def altered(old: Cluster, new: Cluster, group: Group) -> List[str]:
+def altered(old: Cluster, new: Cluster, group: Group) -> list[str]:
     """The resources of a group of `new` that are added, have other parameters, or name a file that has changed."""
     before = old.groups[group.name].resources if group.name in old.groups else ()
     files = [name for name, text in new.files.items() if old.files.get(name) != text]
@@ -138,7 +138,7 @@ def is_watched_differently(before: Group, after: Group) -> bool:
                                                     for one in before.resources if one.name in has)
 
 
-def lines(old: Cluster, new: Cluster) -> List[str]:
+def lines(old: Cluster, new: Cluster) -> list[str]:
     """The unified diff of cluster.yaml and of the files that it names."""
     before, after = ({"cluster.yaml": one.source, **one.files} for one in (old, new))
     return [line for name in {**before, **after} for line in unified(

@@ -1,7 +1,7 @@
 """What the cluster remembers: earlier configurations, and how long its groups took."""
 import os
 from functools import partial
-from typing import Dict, Iterable, List
+from typing import Iterable
 
 from sundog.config.edit import removal_step
 from sundog.daemon.changes import versions
@@ -12,7 +12,7 @@ from sundog.errors import SundogError
 from sundog.incident.experience import Times
 
 
-async def times(daemon: Daemon, groups: Iterable[str]) -> Dict[str, Times]:
+async def times(daemon: Daemon, groups: Iterable[str]) -> dict[str, Times]:
     try:
         found = await daemon.children.call("sundog.incident.experience:of_folder", groups=list(groups),
                                            folder=os.path.dirname(daemon.journal.path))
@@ -58,7 +58,7 @@ async def _has_failed(daemon: Daemon, version: int) -> bool:
     return any(one["undoes"] == version for one in listed)
 
 
-async def _removed_after(daemon: Daemon, version: int) -> List[str]:
+async def _removed_after(daemon: Daemon, version: int) -> list[str]:
     """Earlier versions of Sundog remove a node by two configurations. Return the nodes if `version` is the first."""
     try:
         step = (await configuration(daemon, version))["source"]

@@ -6,7 +6,7 @@ resource and monitor checked. Nothing is switched off, imported, mounted or star
 import asyncio
 import time
 from datetime import datetime, timedelta
-from typing import Any, Dict, List, Mapping, Sequence
+from typing import Any, Mapping, Sequence
 
 from sundog.config.model import Group
 from sundog.daemon.changes.checks import dry_start
@@ -23,14 +23,14 @@ UNKNOWN = "unknown"
 NIGHTLY_HOUR = 3
 _LOOK_S = 30.0
 
-Row = Dict[str, Any]
+Row = dict[str, Any]
 
 
 def row(group: str, node: str, state: str, problems: Sequence[str] = ()) -> Row:
     return {"group": group, "node": node, "state": state, "problems": list(problems)}
 
 
-async def on_this_host(daemon: Daemon, names: Sequence[str]) -> List[Row]:
+async def on_this_host(daemon: Daemon, names: Sequence[str]) -> list[Row]:
     """Of those of the groups that may run here."""
     cluster = daemon.settlement.cluster
     active = set(daemon.execution.active())
@@ -56,12 +56,12 @@ async def on_this_host(daemon: Daemon, names: Sequence[str]) -> List[Row]:
     return [verdict(group) for group in own]
 
 
-def _unfenced(node: str, fences: Mapping[str, List[Row]]) -> List[str]:
+def _unfenced(node: str, fences: Mapping[str, list[Row]]) -> list[str]:
     errors = [level["error"] for level in fences.get(node, ()) if level["state"] != "operator"]
     return [f"no fence device of {node} answers this host: {errors[0]}"] if errors and all(errors) else []
 
 
-def _instances(group: Group, states: States, refused: Mapping[str, str]) -> List[str]:
+def _instances(group: Group, states: States, refused: Mapping[str, str]) -> list[str]:
     if group.name in refused:
         return [f"its SMF instances cannot be set up: {refused[group.name]}"]
     fmris = [*(one.instance(group.name) for one in group.resources), group.instance]

@@ -2,7 +2,7 @@
 import asyncio
 from dataclasses import replace
 from graphlib import TopologicalSorter
-from typing import Any, Collection, Dict, List, Optional, Sequence, Tuple
+from typing import Any, Collection, Optional, Sequence
 
 from sundog.config.model import Cluster, Group
 from sundog.core.cause import codes
@@ -23,7 +23,7 @@ from sundog.daemon.tasks import in_thread
 from sundog.errors import SundogError
 from sundog.incident.experience import Times
 
-Preview = Dict[str, Any]
+Preview = dict[str, Any]
 #: Asking who uses a group starts processes on its host.
 _AT_ONCE = 4
 
@@ -56,7 +56,7 @@ async def preview(daemon: Daemon, group: Group, request: str, node: str) -> Prev
                        for name in others]}
 
 
-async def of_drain(daemon: Daemon, node: str, nodes: Nodes) -> List[Preview]:
+async def of_drain(daemon: Daemon, node: str, nodes: Nodes) -> list[Preview]:
     """The node's groups in the order in which they would leave, then those that would stay."""
     cluster = daemon.settlement.cluster
     ledger = daemon.node.ledger
@@ -71,11 +71,11 @@ async def of_drain(daemon: Daemon, node: str, nodes: Nodes) -> List[Preview]:
 
 
 def drained(cluster: Cluster, nodes: Nodes, ledger: Ledger,
-            node: str) -> Tuple[Dict[str, Optional[str]], Dict[str, str]]:
+            node: str) -> tuple[dict[str, Optional[str]], dict[str, str]]:
     """Where each group goes that leaves, and why each of the rest stays. Pure."""
     nodes = replace(nodes, down={**nodes.down, node: "it is drained"}, load=Load(cluster))
     here = [name for name in cluster.groups if owner(ledger, name) == node]
-    targets: Dict[str, Optional[str]] = {}
+    targets: dict[str, Optional[str]] = {}
     for _ in range(len(here) + 1):
         ledger = played(cluster, nodes, ledger)[0]
         targets.update((name, owner(ledger, name)) for name in here if owner(ledger, name) != node)
@@ -87,7 +87,7 @@ def drained(cluster: Cluster, nodes: Nodes, ledger: Ledger,
 
 
 def _way(group: Group, source: Optional[str], target: Optional[str], times: Times,
-         users: Dict[str, List[str]]) -> Preview:
+         users: dict[str, list[str]]) -> Preview:
     stops = source not in (None, target)
     starts = target not in (None, source)
     order = list(TopologicalSorter({one.name: one.needs for one in group.resources}).static_order())
@@ -98,16 +98,16 @@ def _way(group: Group, source: Optional[str], target: Optional[str], times: Time
             "obstacles": users[group.name] if stops else []}
 
 
-async def _users(daemon: Daemon, cluster: Cluster, ledger: Ledger, names: Collection[str]) -> Dict[str, List[str]]:
+async def _users(daemon: Daemon, cluster: Cluster, ledger: Ledger, names: Collection[str]) -> dict[str, list[str]]:
     turns = asyncio.Semaphore(_AT_ONCE)
 
-    async def of(name: str) -> List[str]:
+    async def of(name: str) -> list[str]:
         async with turns:
             return await obstacles_on(daemon, cluster.groups[name], owner(ledger, name))
     return dict(zip(names, await asyncio.gather(*map(of, names))))
 
 
-async def obstacles(daemon: Daemon, group: Group, only: Sequence[str] = ()) -> List[str]:
+async def obstacles(daemon: Daemon, group: Group, only: Sequence[str] = ()) -> list[str]:
     """Who would hold up the stop of the group on this host, or `only` of these resources."""
     if group.name not in daemon.execution.active():
         return []
@@ -117,7 +117,7 @@ async def obstacles(daemon: Daemon, group: Group, only: Sequence[str] = ()) -> L
     return [*filter(None, [found.lost]), *found.holders]
 
 
-async def obstacles_on(daemon: Daemon, group: Group, node: Optional[str], only: Sequence[str] = ()) -> List[str]:
+async def obstacles_on(daemon: Daemon, group: Group, node: Optional[str], only: Sequence[str] = ()) -> list[str]:
     if node is None or node == daemon.name:
         return await obstacles(daemon, group, only)
     try:

@@ -4,7 +4,7 @@ The coordinator does this, so an operator's control-C or lost connection leaves 
 """
 import asyncio
 from contextlib import suppress
-from typing import Dict, Optional, Sequence
+from typing import Optional, Sequence
 
 from sundog.config import time_limits
 from sundog.config.diff import Diff
@@ -67,7 +67,7 @@ class Removal:
         if self._asked and self._daemon.node.ledger.config_digest != self._new.digest:
             self._daemon.begin(self._call_off())
 
-    async def empty(self, stopped: Sequence[str], may_stop: bool) -> Dict[str, str]:
+    async def empty(self, stopped: Sequence[str], may_stop: bool) -> dict[str, str]:
         """Wait until the nodes have no groups, except those `stopped` for the change, and no vote.
 
         Return what they still have when the time is up, by node; an empty mapping lets them go.

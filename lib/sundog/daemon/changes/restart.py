@@ -5,7 +5,7 @@ coordinator dies, the leader starts them (core/place/restarts.py).
 """
 import asyncio
 from contextlib import suppress
-from typing import Awaitable, Callable, Collection, Dict, Iterable, List, Mapping, Optional, Sequence
+from typing import Awaitable, Callable, Collection, Iterable, Mapping, Optional, Sequence
 
 from sundog.config import time_limits
 from sundog.config.model import Cluster
@@ -39,7 +39,7 @@ class Restart:
         self._before = {name: daemon.node.ledger.groups[name] for name in ordered}
         self.homes = {name: homes.get(name) or entry.target or entry.owner or ""
                       for name, entry in self._before.items()}
-        self._mended: Dict[str, GroupEntry] = {}        # were down by failures of the resources that are replaced
+        self._mended: dict[str, GroupEntry] = {}        # were down by failures of the resources that are replaced
         # The leader may clear such failures as soon as the configuration changes, before `applied` sees them.
         self._down = {name: entry for name, entry in daemon.node.ledger.groups.items() if _is_down_by_failures(entry)}
 
@@ -81,21 +81,21 @@ class Restart:
             answers[daemon.name] = {"ok": True, "here": daemon.settlement.version}
             waiting = {node for node, answer in answers.items() if answer["ok"] and (answer["here"] or 0) < version}
 
-    async def start(self, removed: Sequence[str] = ()) -> Dict[str, str]:
+    async def start(self, removed: Sequence[str] = ()) -> dict[str, str]:
         """The groups that have not come back, and why."""
         return await self.wait(removed, await self.ask_back(removed))
 
-    async def wait(self, removed: Sequence[str], refused: Mapping[str, str]) -> Dict[str, str]:
+    async def wait(self, removed: Sequence[str], refused: Mapping[str, str]) -> dict[str, str]:
         """As `start`, after `ask_back`."""
         coming = [name for name in (*self._wanted(removed), *self._mended) if name not in refused]
         return {**refused, **await self._wait(coming, _started)}
 
-    async def ask_back(self, removed: Sequence[str]) -> Dict[str, str]:
+    async def ask_back(self, removed: Sequence[str]) -> dict[str, str]:
         """Ask for the starts, without waiting for them. The refusals, by group."""
         return await self._ask_all("online-each", {name: self.homes[name] for name in self._wanted(removed)},
                                    self._online)
 
-    def _wanted(self, removed: Sequence[str]) -> List[str]:
+    def _wanted(self, removed: Sequence[str]) -> list[str]:
         return [name for name, entry in self._before.items()
                 if (entry.wanted == ONLINE or entry.restarter) and name not in removed]
 
@@ -112,7 +112,7 @@ class Restart:
                     raise
                 node = ""
 
-    async def _ask_at_once(self, op: str, nodes: Mapping[str, str]) -> List[str]:
+    async def _ask_at_once(self, op: str, nodes: Mapping[str, str]) -> list[str]:
         """The groups that are left to be asked for singly: all of them where the leader is of an earlier version."""
         daemon = self._daemon
         if len(nodes) > 1 and daemon.node.ledger.format >= formats.SECOND:
@@ -122,7 +122,7 @@ class Restart:
         return list(nodes)
 
     async def _ask_all(self, op: str, nodes: Mapping[str, str],
-                       ask: Callable[[str], Awaitable[object]]) -> Dict[str, str]:
+                       ask: Callable[[str], Awaitable[object]]) -> dict[str, str]:
         """By one request `op`, then by `ask` for each group that is left. The refusals, by group."""
         refused = {}
         queue = iter(await self._ask_at_once(op, nodes))
@@ -136,7 +136,7 @@ class Restart:
         await asyncio.gather(*(work() for _ in range(_AT_ONCE)))
         return refused
 
-    async def _wait(self, groups: Iterable[str], judge: Judge, all_or_none: bool = False) -> Dict[str, str]:
+    async def _wait(self, groups: Iterable[str], judge: Judge, all_or_none: bool = False) -> dict[str, str]:
         """`all_or_none`: one that does not get there ends the wait for the others."""
         loop = self._daemon.loop
         began_at = moved_at = loop.time()

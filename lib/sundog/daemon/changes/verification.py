@@ -4,7 +4,7 @@ Meanwhile they are on probation (core/lead/probation.py): one that fails is neit
 """
 import asyncio
 from dataclasses import dataclass, field
-from typing import Any, Collection, Dict, Iterable, Mapping, Optional, Set, Tuple
+from typing import Any, Collection, Iterable, Mapping, Optional
 
 from sundog.config import time_limits
 from sundog.config.model import Cluster, Group
@@ -32,8 +32,8 @@ _LASTS = 3
 @dataclass
 class Progress:
     """Of one group. Instants are of the loop's clock."""
-    ignored: Set[str]                   # checks that could not tell before the change
-    failures: Set[Tuple[str, int]] = field(default_factory=set)     # that were there before its start
+    ignored: set[str]                   # checks that could not tell before the change
+    failures: set[tuple[str, int]] = field(default_factory=set)     # that were there before its start
     pending: str = "it has not started"
     troubled_at: Optional[float] = None         # since when it is ill, or no node can run it
     online_at: Optional[float] = None
@@ -41,7 +41,7 @@ class Progress:
 
 
 class Verification:
-    def __init__(self, daemon: Daemon, ignored: Mapping[str, Set[str]]) -> None:
+    def __init__(self, daemon: Daemon, ignored: Mapping[str, set[str]]) -> None:
         """`ignored`: the groups, each with the checks that do not count."""
         self._daemon = daemon
         self.ignored = ignored
@@ -85,7 +85,7 @@ class Verification:
         for name, progress in self._progress.items():
             progress.failures = probation.failures(self._entry(name))
 
-    async def outcome(self, new: Cluster, started: Collection[str]) -> Dict[str, str]:
+    async def outcome(self, new: Cluster, started: Collection[str]) -> dict[str, str]:
         """Nothing when all are healthy; else, as soon as one is not, why. `started`: those with resources to start."""
         loop = self._daemon.loop
         within_s = WITHIN_S + time_limits.in_turn_s(new, self._progress)
@@ -149,11 +149,11 @@ class Verification:
         return ""
 
 
-async def _seen_by_owners(daemon: Daemon, groups: Iterable[str]) -> Dict[str, health.Seen]:
+async def _seen_by_owners(daemon: Daemon, groups: Iterable[str]) -> dict[str, health.Seen]:
     """Of the groups that are online and whose owner answers. Empty where its version cannot be asked."""
     entries = daemon.node.ledger.groups
     owners = {name: entries[name].owner or "" for name in groups if entries.get(name, NEW).state == ONLINE}
-    answers: Dict[str, Any] = await daemon.peers.ask_all({"op": "status"}, sorted(set(owners.values())))
+    answers: dict[str, Any] = await daemon.peers.ask_all({"op": "status"}, sorted(set(owners.values())))
     if daemon.name in owners.values():
         answers[daemon.name] = {"ok": True, "status": daemon.status()}
     return {name: answers[node].get("status", {}).get("groups", {}).get(name, {}) for name, node in owners.items()

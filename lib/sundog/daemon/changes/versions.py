@@ -2,7 +2,7 @@
 import time
 from contextlib import suppress
 from functools import partial
-from typing import Any, Dict, List, NamedTuple
+from typing import Any, NamedTuple
 
 from sundog.daemon.loop import Daemon
 from sundog.daemon.settings.history import KEPT, Record, Summary, summary_of
@@ -32,15 +32,15 @@ async def store(daemon: Daemon, summary: Summary) -> None:
         await in_thread(daemon.loop, partial(daemon.settlement.history.annotate, summary))
 
 
-async def listing(daemon: Daemon, newest: int, here: bool) -> List[Record]:
+async def listing(daemon: Daemon, newest: int, here: bool) -> list[Record]:
     """Return the summaries, oldest first. Unless `here`, the other nodes supply what this one has missed."""
-    own: List[Record] = await in_thread(daemon.loop, partial(daemon.settlement.history.versions, newest))
+    own: list[Record] = await in_thread(daemon.loop, partial(daemon.settlement.history.versions, newest))
     if here:
         return own
-    known: Dict[int, Summary] = {one["version"]: Summary(**one) for one in own}
+    known: dict[int, Summary] = {one["version"]: Summary(**one) for one in own}
     best = dict(known)
     answers = await daemon.peers.ask_all({"op": "versions", "here": True}, daemon.peers.up(), _PEERS_WITHIN_S)
-    offered: List[Any] = [one for answer in answers.values() for one in answer.get("versions", ())]
+    offered: list[Any] = [one for answer in answers.values() for one in answer.get("versions", ())]
     for summary in filter(None, map(summary_of, offered)):
         other = best.get(summary.version)
         if newest - KEPT < summary.version <= newest \

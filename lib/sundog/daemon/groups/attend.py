@@ -4,7 +4,7 @@ Each question is asked in a thread of its own, which may be lost to a device tha
 """
 import asyncio
 from functools import partial
-from typing import Any, Callable, Dict, List, NamedTuple
+from typing import Any, Callable, NamedTuple
 
 from sundog.config.model import Group
 from sundog.daemon.tasks import in_thread
@@ -19,7 +19,7 @@ EACH_S = 3.0
 class Questions:
     """Each call blocks, perhaps for long, and may raise SundogError."""
 
-    def holders(self, group: Group, name: str) -> List[str]:
+    def holders(self, group: Group, name: str) -> list[str]:
         """Who would hold up the stop of a resource."""
         return []
 
@@ -27,14 +27,14 @@ class Questions:
         """Why nothing of the group can stop on this host any more; empty: it can."""
         return ""
 
-    def lingering(self, group: Group) -> Dict[str, str]:
+    def lingering(self, group: Group) -> dict[str, str]:
         """Resource -> its processes, which its stop waits for."""
         return {}
 
 
 class Obstacles(NamedTuple):
     lost: str
-    holders: List[str]
+    holders: list[str]
 
 
 class Attendant:
@@ -43,7 +43,7 @@ class Attendant:
     def __init__(self, loop: asyncio.AbstractEventLoop, questions: Questions) -> None:
         self.loop = loop
         self.questions = questions
-        self.lingering: Dict[str, Dict[str, str]] = {}
+        self.lingering: dict[str, dict[str, str]] = {}
 
     async def before(self, group: Group) -> Obstacles:
         """What stands in the way of a stop. Who does not answer in time holds nothing up: the stop itself will tell."""

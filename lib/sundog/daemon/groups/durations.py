@@ -1,5 +1,5 @@
 """How long each resource of a group took to start or to stop, for the journal's line about the group."""
-from typing import Any, Callable, Dict, Tuple
+from typing import Any, Callable
 
 from sundog import fmris
 
@@ -12,9 +12,9 @@ class Durations:
 
     def __init__(self, clock: Callable[[], float]) -> None:
         self._clock = clock
-        self._begun: Dict[Tuple[str, str], float] = {}
-        self._last: Dict[str, float] = {}
-        self._ended: Dict[str, Dict[str, Tuple[float, float]]] = {}
+        self._begun: dict[tuple[str, str], float] = {}
+        self._last: dict[str, float] = {}
+        self._ended: dict[str, dict[str, tuple[float, float]]] = {}
 
     def begins(self, group: str, resource: str) -> None:
         self._begun[group, resource] = self._clock()
@@ -27,7 +27,7 @@ class Durations:
             self._ended[group][f"{kind} {name}"] = self._begun.pop((group, name), self._last[group]), now
             self._last[group] = now
 
-    def beside(self, code: str, group: str) -> Dict[str, Any]:
+    def beside(self, code: str, group: str) -> dict[str, Any]:
         """What the line with this code has besides: "zpool data" -> how many seconds ago that began, and ended."""
         now = self._clock()
         if code in _BEGIN:

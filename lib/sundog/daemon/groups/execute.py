@@ -8,7 +8,7 @@ changed: after an outcome, and in short bounded steps while a group stops.
 import asyncio
 from concurrent.futures import Executor
 from functools import partial
-from typing import Any, Callable, Coroutine, Dict, Iterable, List, Mapping, Optional, Sequence, Set, Tuple
+from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster, Group
 from sundog.core.ledger.effects import Activate, Deactivate, Restart
@@ -49,7 +49,7 @@ class Smf(Questions):
     def states(self) -> Mapping[str, Seen]:
         raise NotImplementedError
 
-    def explanation(self, fmris: List[str]) -> str:
+    def explanation(self, fmris: list[str]) -> str:
         """What `svcs -x` says of these instances."""
         return ""
 
@@ -60,18 +60,18 @@ class Smf(Questions):
     def refresh(self, fmri: str) -> None:
         raise NotImplementedError
 
-    def enable(self, fmris: Tuple[str, ...]) -> None:
+    def enable(self, fmris: tuple[str, ...]) -> None:
         raise NotImplementedError
 
-    def disable(self, fmris: Tuple[str, ...], lasting: bool) -> None:
+    def disable(self, fmris: tuple[str, ...], lasting: bool) -> None:
         raise NotImplementedError
 
     def dry_start(self, cluster: Cluster, node: str, groups: Sequence[Group],
-                  known: Mapping[str, Mapping[str, str]]) -> Dict[str, List[str]]:
+                  known: Mapping[str, Mapping[str, str]]) -> dict[str, list[str]]:
         """By group, all that this host lacks to start and to monitor it. Nothing is changed."""
         return {}
 
-    def precheck(self, plans: Sequence[prechecks.Planned], files: Mapping[str, str]) -> List[prechecks.Finding]:
+    def precheck(self, plans: Sequence[prechecks.Planned], files: Mapping[str, str]) -> list[prechecks.Finding]:
         """What the starts of these resources would refuse, beyond `dry_start`. Nothing is changed."""
         return []
 
@@ -95,10 +95,10 @@ class Execution:
         self.tell = tell
         self.sweep = sweep
         self.tracks = {name: Track(group) for name, group in cluster.groups.items()}
-        self._ready_at: Dict[str, float] = {}           # looks begun before this instant say nothing about the group
-        self._pending: Dict[str, int] = {}              # orders to svcadm that are not through
-        self._locks: Dict[str, asyncio.Lock] = {}
-        self._sweeps: Dict[str, asyncio.Lock] = {}      # a stop that overtakes another waits for its direct stops
+        self._ready_at: dict[str, float] = {}           # looks begun before this instant say nothing about the group
+        self._pending: dict[str, int] = {}              # orders to svcadm that are not through
+        self._locks: dict[str, asyncio.Lock] = {}
+        self._sweeps: dict[str, asyncio.Lock] = {}      # a stop that overtakes another waits for its direct stops
         self._look: Optional[asyncio.TimerHandle] = None
         self._looking = False
         self._rested_at = 0.0                           # a pause as long as a look leaves the processor to methods
@@ -111,18 +111,18 @@ class Execution:
         self._tasks = Tasks(loop, "carrying out an order")
         self._trouble = ""
         self._attendant = Attendant(loop, smf)
-        self._attends: "Dict[str, asyncio.Task[None]]" = {}     # by group: what is found out about its stop
-        self._preparations: "Dict[str, asyncio.Task[None]]" = {}    # those of them that come before a stop
-        self._held: Dict[str, Optional[Activate]] = {}  # groups whose instances are being changed: the order that waits
-        self._making_way: Set[str] = set()              # instances whose waiting stop method has caused a restart
+        self._attends: "dict[str, asyncio.Task[None]]" = {}     # by group: what is found out about its stop
+        self._preparations: "dict[str, asyncio.Task[None]]" = {}    # those of them that come before a stop
+        self._held: dict[str, Optional[Activate]] = {}  # groups whose instances are being changed: the order that waits
+        self._making_way: set[str] = set()              # instances whose waiting stop method has caused a restart
         self._further: "Optional[asyncio.Future[None]]" = None
         #: Given a group that SMF has stopped and whether that was gentle: see daemon/strays/confirm.py.
         self.confirmation: Callable[[Group, bool], Optional[Coroutine[Any, Any, str]]] = lambda group, gentle: None
-        self._confirming: "Dict[str, asyncio.Future[str]]" = {}
+        self._confirming: "dict[str, asyncio.Future[str]]" = {}
 
     # ---- orders
 
-    async def adopt(self, assigned: Mapping[str, str]) -> Dict[str, str]:
+    async def adopt(self, assigned: Mapping[str, str]) -> dict[str, str]:
         """What runs here already, by group; from now on the looks go on. `assigned`: as Node.assigned."""
         states = await self.loop.run_in_executor(self.pool, self.smf.states)
         found = {name: track.adopt(states, assigned.get(name)) for name, track in self.tracks.items()}
@@ -241,10 +241,10 @@ class Execution:
         if group in self.tracks:
             self.tracks[group].permitted(resource)
 
-    async def stop_waits_for(self, fmri: str, group: str) -> Tuple[str, ...]:
+    async def stop_waits_for(self, fmri: str, group: str) -> tuple[str, ...]:
         """The resources that a stop method has to wait for (unordered.py). Raises SundogError."""
         track = self.tracks.get(group)
-        above: Tuple[str, ...] = ()
+        above: tuple[str, ...] = ()
         if track is not None and fmri in track.names and not track.has_disabled(fmri):
             above = running_above(track, fmri, await self.loop.run_in_executor(self.pool, self.smf.states))
         if track is None or not above:
@@ -305,11 +305,11 @@ class Execution:
             track = self.tracks[name] = old[name] if same else Track(group)
             self._found(track, track.follow(group))
 
-    def states(self, group: str) -> Dict[str, str]:
+    def states(self, group: str) -> dict[str, str]:
         """Resource -> state as svcs showed it last."""
         return self.tracks[group].resource_states() if group in self.tracks else {}
 
-    def start_error(self, group: str) -> Dict[str, str]:
+    def start_error(self, group: str) -> dict[str, str]:
         """For the status: why a resource of the running group is in maintenance, if one is."""
         error = self.tracks[group].start_error() if group in self.tracks else ""
         return {"start_error": error} if error else {}
@@ -318,7 +318,7 @@ class Execution:
         """Resource -> its processes, which a stop that is under way waits for."""
         return self._attendant.lingering.get(group, {})
 
-    def active(self) -> Tuple[str, ...]:
+    def active(self) -> tuple[str, ...]:
         """The groups of which something runs, or may run, here."""
         return tuple(name for name, track in self.tracks.items() if track.phase != IDLE)
 
@@ -343,11 +343,11 @@ class Execution:
 
     # ---- svcadm
 
-    def _svcadm(self, group: str, call: Callable[[Tuple[str, ...]], None], fmris: Tuple[str, ...]) -> None:
+    def _svcadm(self, group: str, call: Callable[[tuple[str, ...]], None], fmris: tuple[str, ...]) -> None:
         self._pending[group] = self._pending.get(group, 0) + 1
         self._tasks.begin(self._in_turn(group, call, fmris))
 
-    async def _in_turn(self, group: str, call: Callable[[Tuple[str, ...]], None], fmris: Tuple[str, ...]) -> None:
+    async def _in_turn(self, group: str, call: Callable[[tuple[str, ...]], None], fmris: tuple[str, ...]) -> None:
         """One svcadm after another for the same group, in the order of the orders."""
         async with self._locks.setdefault(group, asyncio.Lock()):
             try:
@@ -361,13 +361,13 @@ class Execution:
             self._step = 0
             self._look_in(_STOPPING_STEPS_S[0])
 
-    def _enable(self, fmris: Tuple[str, ...]) -> None:
+    def _enable(self, fmris: tuple[str, ...]) -> None:
         self.smf.enable(fmris)
 
-    def _disable(self, fmris: Tuple[str, ...]) -> None:
+    def _disable(self, fmris: tuple[str, ...]) -> None:
         self.smf.disable(fmris, False)
 
-    def _disable_for_good(self, fmris: Tuple[str, ...]) -> None:
+    def _disable_for_good(self, fmris: tuple[str, ...]) -> None:
         self.smf.disable(fmris, True)
 
     def _failed(self, group: str, error: SundogError, enabling: bool) -> None:
@@ -434,7 +434,7 @@ class Execution:
             return _STOPPING_STEPS_S[min(self._step, len(_STOPPING_STEPS_S) - 1)]
         return _WONDER_EACH_S if self.loop.time() < self._wonder_until else LOOK_EACH_S
 
-    def _found(self, track: Track, findings: List[Finding]) -> None:
+    def _found(self, track: Track, findings: list[Finding]) -> None:
         for finding in findings:
             if isinstance(finding, Enable):
                 self._svcadm(track.group.name, self._enable, finding.fmris)
@@ -509,7 +509,7 @@ class Execution:
         reason = ""
         culprit = ""
         final = False
-        failed: Set[str] = set()
+        failed: set[str] = set()
         async with self._sweeps.setdefault(order.group, asyncio.Lock()):
             for resource in order.resources:
                 if failed & needing(track.group, resource):

@@ -1,7 +1,7 @@
 """What a group's track (track.py) is shown of its instances, and what it asks for. Pure."""
 from dataclasses import dataclass
 from graphlib import TopologicalSorter
-from typing import List, Mapping, Set, Tuple, Union
+from typing import Mapping, Union
 
 from sundog.config.model import Group
 from sundog.core.ledger.events import Event
@@ -31,7 +31,7 @@ States = Mapping[str, Seen]
 @dataclass(frozen=True)
 class Disable:
     """Take these instances down; `lasting` removes a persistent enable too. `why` empty: nothing to tell."""
-    fmris: Tuple[str, ...]
+    fmris: tuple[str, ...]
     why: str
     lasting: bool = False
 
@@ -39,7 +39,7 @@ class Disable:
 @dataclass(frozen=True)
 class Enable:
     """Bring these instances up again, after a restart or a stop that was given up."""
-    fmris: Tuple[str, ...]
+    fmris: tuple[str, ...]
 
 
 @dataclass(frozen=True)
@@ -47,9 +47,9 @@ class Sweep:
     """Run the stop of these resources directly: SMF runs no stop method for an instance whose start failed."""
     group: str
     epoch: int
-    resources: Tuple[str, ...]
-    unheard: Tuple[str, ...] = ()       # of these: commands that no start is known of, whose stop may find nothing
-    stranded: Tuple[str, ...] = ()      # and those whose start failed: they may have lain on a pool that is gone by now
+    resources: tuple[str, ...]
+    unheard: tuple[str, ...] = ()       # of these: commands that no start is known of, whose stop may find nothing
+    stranded: tuple[str, ...] = ()      # and those whose start failed: they may have lain on a pool that is gone by now
 
 
 @dataclass(frozen=True)
@@ -58,7 +58,7 @@ class Added:
     resource: str
     error: str = ""
 
-    def line(self, group: str) -> Tuple[str, str, str]:
+    def line(self, group: str) -> tuple[str, str, str]:
         """Code, severity and text for the journal."""
         if self.error:
             return "RESOURCE-NOT-ADDED", "error", f"group {group} runs without its new resource {self.error}"
@@ -70,7 +70,7 @@ class Resumed:
     """The resources that were stopped for a change of the configuration run again, unless there is an `error`."""
     error: str = ""
 
-    def line(self, group: str) -> Tuple[str, str, str]:
+    def line(self, group: str) -> tuple[str, str, str]:
         """Code, severity and text for the journal."""
         if self.error:
             return "RESOURCE-NOT-CHANGED", "error", f"a change of group {group} has failed: {self.error}"
@@ -80,12 +80,12 @@ class Resumed:
 Finding = Union[Event, Disable, Enable, Sweep, Added, Resumed]
 
 
-def stop_order(group: Group) -> List[str]:
+def stop_order(group: Group) -> list[str]:
     """The names of its resources, each before what it needs. The file may have them in any order."""
     return list(TopologicalSorter({one.name: one.needs for one in group.resources}).static_order())[::-1]
 
 
-def needing(group: Group, name: str) -> Set[str]:
+def needing(group: Group, name: str) -> set[str]:
     """A resource and all that needs it, also by way of others."""
     found = {name}
     while True:

@@ -4,7 +4,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
-from typing import Dict, List, Mapping, Optional, Sequence, Set, Tuple
+from typing import Mapping, Optional, Sequence
 
 import sundog.solaris.smf as smf
 from sundog import resource
@@ -57,7 +57,7 @@ class Surroundings(Smf):
     def stretch(self, cluster: Cluster, factors: Mapping[str, float]) -> None:
         """Give SMF's time limits of methods these factors, by group."""
 
-    def came_up(self, cluster: Cluster) -> Tuple[str, ...]:
+    def came_up(self, cluster: Cluster) -> tuple[str, ...]:
         """The groups of which the host itself has brought something up at boot."""
         return ()
 
@@ -65,24 +65,24 @@ class Surroundings(Smf):
         """Stop a resource without SMF: what a failed start left behind."""
         raise NotImplementedError
 
-    def unfit(self, cluster: Cluster, node: str, active: Tuple[str, ...],
-              known: Mapping[str, Mapping[str, str]] = {}) -> Dict[str, str]:
+    def unfit(self, cluster: Cluster, node: str, active: tuple[str, ...],
+              known: Mapping[str, Mapping[str, str]] = {}) -> dict[str, str]:
         """Which groups this node could not run now, and why. Groups that are active here are not asked.
 
         `known`: by group, what its things are told by from others of their names.
         """
         raise NotImplementedError
 
-    def cut_off(self, cluster: Cluster, node: str, active: Tuple[str, ...]) -> Dict[str, str]:
+    def cut_off(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
         """The same for want of a network alone, and soon: `unfit` may read every disk of the host."""
         return {}
 
     def failing(self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]],
-                known: Mapping[str, Mapping[str, str]]) -> Set[str]:
+                known: Mapping[str, Mapping[str, str]]) -> set[str]:
         """The groups for which the preflight of one of the asked resources fails, or a link that it is on is down."""
         return set()
 
-    def check_activity(self, questions: Sequence[activity.Question]) -> Dict[int, Optional[Activity]]:
+    def check_activity(self, questions: Sequence[activity.Question]) -> dict[int, Optional[Activity]]:
         """Which of these resources are active here? By position; a check that fails has no answer."""
         return dict.fromkeys(range(len(questions)))
 
@@ -107,7 +107,7 @@ class ThisHost(Surroundings):
         self._over = threading.Event()
         self._layout = layout.Layout()
         self._explaining = threading.Lock()
-        self._ending: Set[str] = set()                  # instances that SMF was to kill, and has not started since
+        self._ending: set[str] = set()                  # instances that SMF was to kill, and has not started since
         self._shared = self.host
         self._shared_until = float("-inf")
 
@@ -128,7 +128,7 @@ class ThisHost(Surroundings):
         return {fmri: Seen(smf.DISABLED if seen.state in smf.UNFINISHED else seen.state, seen.moving)
                 for fmri, seen in smf.states(self.host.run, *layout.OURS).items()}
 
-    def explanation(self, fmris: List[str]) -> str:
+    def explanation(self, fmris: list[str]) -> str:
         with self._explaining:          # any reader may ask, and must not fill the host with processes
             return smf.explanation(self.host.run, fmris)
 
@@ -138,11 +138,11 @@ class ThisHost(Surroundings):
     def refresh(self, fmri: str) -> None:
         smf.act(self.host.run, "refresh", [], [fmri])
 
-    def enable(self, fmris: Tuple[str, ...]) -> None:
+    def enable(self, fmris: tuple[str, ...]) -> None:
         self._ending.difference_update(fmris)
         smf.enable(self.host.run, fmris)
 
-    def disable(self, fmris: Tuple[str, ...], lasting: bool) -> None:
+    def disable(self, fmris: tuple[str, ...], lasting: bool) -> None:
         smf.disable(self.host.run, fmris, lasting=lasting)
         killed = [fmri for fmri in fmris if _is_killed(fmri)]
         if killed:
@@ -177,7 +177,7 @@ class ThisHost(Surroundings):
     def stretch(self, cluster: Cluster, factors: Mapping[str, float]) -> None:
         self._layout.stretch(self.host.run, cluster, factors)
 
-    def came_up(self, cluster: Cluster) -> Tuple[str, ...]:
+    def came_up(self, cluster: Cluster) -> tuple[str, ...]:
         asked = [(group.name, one) for group in cluster.groups.values() for one in group.resources
                  if resource.hook(one.type, "came_up") is not None]
         if not asked:
@@ -200,17 +200,17 @@ class ThisHost(Surroundings):
         except Exception as error:
             raise defect(found.type, error) from error
 
-    def holders(self, group: Group, name: str) -> List[str]:
+    def holders(self, group: Group, name: str) -> list[str]:
         return obstacles.holders(self.host, group, name)
 
     def lost(self, group: Group) -> str:
         return obstacles.lost(self.host, group)
 
-    def lingering(self, group: Group) -> Dict[str, str]:
+    def lingering(self, group: Group) -> dict[str, str]:
         return obstacles.lingering(self._sharing(), group)
 
-    def unfit(self, cluster: Cluster, node: str, active: Tuple[str, ...],
-              known: Mapping[str, Mapping[str, str]] = {}) -> Dict[str, str]:
+    def unfit(self, cluster: Cluster, node: str, active: tuple[str, ...],
+              known: Mapping[str, Mapping[str, str]] = {}) -> dict[str, str]:
         waiting = [group for group in cluster.groups.values() if node in group.nodes and group.name not in active]
         with self._looking:
             tidy(self._looks, waiting)
@@ -218,24 +218,24 @@ class ThisHost(Surroundings):
         return {name: "; ".join(problems) for name, problems in found.items() if problems}
 
     def dry_start(self, cluster: Cluster, node: str, groups: Sequence[Group],
-                  known: Mapping[str, Mapping[str, str]]) -> Dict[str, List[str]]:
+                  known: Mapping[str, Mapping[str, str]]) -> dict[str, list[str]]:
         found = self._problems(cluster, node, groups, known) if groups else {}
         return {group.name: list(dict.fromkeys([*found[group.name], *_lacks(cluster, group)])) for group in groups}
 
-    def precheck(self, plans: Sequence[Planned], files: Mapping[str, str]) -> List[Finding]:
+    def precheck(self, plans: Sequence[Planned], files: Mapping[str, str]) -> list[Finding]:
         return findings(Host(once(self._looks.run, self._over.is_set)), plans, files)
 
     def _problems(self, cluster: Cluster, node: str, groups: Sequence[Group],
-                  known: Mapping[str, Mapping[str, str]]) -> Dict[str, List[str]]:
+                  known: Mapping[str, Mapping[str, str]]) -> dict[str, list[str]]:
         looks = Host(once(self._looks.run, self._over.is_set))
         with self._looking:
             unguarded = _unguarded(looks, cluster, node, groups)
             return {group.name: [f"{name}: {text}" for name, text in (
                 *problems_of(looks, group, known.get(group.name, {})), *unguarded[group.name])] for group in groups}
 
-    def cut_off(self, cluster: Cluster, node: str, active: Tuple[str, ...]) -> Dict[str, str]:
+    def cut_off(self, cluster: Cluster, node: str, active: tuple[str, ...]) -> dict[str, str]:
         looks = Host(once(self._looks.run, self._over.is_set))
-        found: Dict[str, str] = {}
+        found: dict[str, str] = {}
         for group in cluster.groups.values():
             addresses = tuple(one for one in group.resources if any(
                 isinstance(word, Cidr) or getattr(word, "exclusive", "") == "vnic" for word in one.words))
@@ -245,14 +245,14 @@ class ThisHost(Surroundings):
         return found
 
     def failing(self, cluster: Cluster, asked: Mapping[str, Sequence[Resource]],
-                known: Mapping[str, Mapping[str, str]]) -> Set[str]:
+                known: Mapping[str, Mapping[str, str]]) -> set[str]:
         looks = Host(once(self._looks.run, self._over.is_set))
         with self._looking:
             return {name for name, resources in asked.items()
                     if problems_of(looks, cluster.groups[name], known[name], only=resources)
                     or obstacles.has_link_down(looks, resources)}
 
-    def check_activity(self, questions: Sequence[activity.Question]) -> Dict[int, Optional[Activity]]:
+    def check_activity(self, questions: Sequence[activity.Question]) -> dict[int, Optional[Activity]]:
         return activity.check_resources(Host(once(self._looks.run, self._over.is_set)), questions)
 
     def run_probe(self, one: Resource) -> Optional[bool]:
@@ -272,7 +272,7 @@ class ThisHost(Surroundings):
         return run(argv, timeout_s=timeout_s, input=input, over=self._over.is_set)
 
 
-def _lacks(cluster: Cluster, group: Group) -> List[str]:
+def _lacks(cluster: Cluster, group: Group) -> list[str]:
     """Commands, packages and password files that its resources and monitors need."""
     from sundog import monitor
     hooks = ((one, resource.hook(one.type, "lacks")) for one in group.resources)
@@ -306,12 +306,12 @@ def _stop(host: Host, one: Resource, fmri: str) -> None:
     resource.module(one.type).stop(host, one.params)
 
 
-def _unguarded(host: Host, cluster: Cluster, node: str, groups: Sequence[Group]) -> Dict[str, List[Tuple[str, str]]]:
+def _unguarded(host: Host, cluster: Cluster, node: str, groups: Sequence[Group]) -> dict[str, list[tuple[str, str]]]:
     """Pools on disks from which a fence of type scsi would not keep this node: its proof would not hold for them.
 
     By group. All pools are listed at once: each listing reads every disk of the host.
     """
-    problems: Dict[str, List[Tuple[str, str]]] = {group.name: [] for group in groups}
+    problems: dict[str, list[tuple[str, str]]] = {group.name: [] for group in groups}
     if not scsi.disks_of(cluster, node):
         return problems
     fragile = [(group.name, one, word) for group in groups for one in group.resources for word in one.words

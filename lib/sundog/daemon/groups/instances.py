@@ -1,5 +1,5 @@
 """The SMF instances of one group on this host as svcs showed them last, and what that alone tells. Pure."""
-from typing import Dict, List, Mapping, Optional, Set
+from typing import Mapping, Optional
 
 from sundog.config.model import Group
 from sundog.daemon.groups import doing
@@ -11,8 +11,8 @@ class Instances:
 
     def __init__(self, group: Group) -> None:
         self.stretch = 1.0                              # of time limits, as the operator wants it now
-        self.states: Dict[str, Seen] = {}
-        self.enabling: Set[str] = set()                 # we have enabled them, and svcs has not shown it yet
+        self.states: dict[str, Seen] = {}
+        self.enabling: set[str] = set()                 # we have enabled them, and svcs has not shown it yet
         self._name(group)
         self._measure_anew()
 
@@ -25,7 +25,7 @@ class Instances:
         """Something was ordered: how long anything has moved, or stood still, counts from now on."""
         self._stretched = self.stretch                  # a method keeps the limit that it began with
         self.still_since: Optional[float] = None
-        self._moving_since: Dict[str, float] = {}
+        self._moving_since: dict[str, float] = {}
 
     def _take(self, now: float, states: States) -> None:
         self.states = self._mine(states)
@@ -35,13 +35,13 @@ class Instances:
                               for fmri, seen in self.states.items() if seen.moving}
         self.still_since = None if self._moving_since else now if self.still_since is None else self.still_since
 
-    def _mine(self, states: States) -> Dict[str, Seen]:
+    def _mine(self, states: States) -> dict[str, Seen]:
         return {fmri: states.get(fmri, Seen(DISABLED, False)) for fmri in self._fmris}
 
     def stuck(self, now: float, after_s: float) -> bool:
         return self.still_since is not None and now - self.still_since >= after_s
 
-    def in_maintenance(self) -> List[str]:
+    def in_maintenance(self) -> list[str]:
         return [fmri for fmri, seen in self.states.items() if seen == Seen(MAINTENANCE, False)]
 
     def reason(self, fmri: str, errors: Mapping[str, str]) -> str:
@@ -72,7 +72,7 @@ class Instances:
     def knows(self, resource: str) -> bool:
         return resource in self.names.values()
 
-    def resource_states(self) -> Dict[str, str]:
+    def resource_states(self) -> dict[str, str]:
         """Resource -> state as svcs prints it, `*` included."""
         return {name: self.states[fmri].state + ("*" if self.states[fmri].moving else "")
                 for fmri, name in self.names.items() if fmri in self.states}

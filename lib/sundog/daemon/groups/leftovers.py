@@ -1,5 +1,5 @@
 """What may be here of a group though SMF shows it disabled, and why: that is stopped directly. Pure."""
-from typing import List, Mapping
+from typing import Mapping
 
 from sundog.config.model import Group, Resource
 from sundog.daemon.groups.findings import DISABLED, OFFLINE, Seen, Sweep, needing, stop_order
@@ -19,7 +19,7 @@ def known_of(seen: Seen) -> str:
     return LEFT
 
 
-def commands_of(group: Group) -> List[Resource]:
+def commands_of(group: Group) -> list[Resource]:
     """Those whose processes SMF itself ends, where there is no stop command."""
     return [one for one in group.resources if trait(one.type, "IN_CONTRACT")]
 

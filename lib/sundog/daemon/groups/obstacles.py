@@ -1,5 +1,5 @@
 """What keeps a group from stopping on this host, asked of its types and of SMF's contracts. All calls block."""
-from typing import Any, Dict, List, Mapping, Sequence
+from typing import Any, Mapping, Sequence
 
 from sundog.config.model import Group, Resource
 from sundog.errors import SundogError
@@ -14,7 +14,7 @@ _OURS = "svc:/system/sundog/resource/"
 _MOST = 5                               # processes that are named; the others are counted
 
 
-def holders(host: Host, group: Group, name: str) -> List[str]:
+def holders(host: Host, group: Group, name: str) -> list[str]:
     """Who would hold up the stop of a resource, as its type tells. Raises SundogError."""
     one = next(one for one in group.resources if one.name == name)
     return list(_asked(host, one, "holders") or ())
@@ -49,7 +49,7 @@ def lost(host: Host, group: Group) -> str:
     return ""
 
 
-def lingering(host: Host, group: Group) -> Dict[str, str]:
+def lingering(host: Host, group: Group) -> dict[str, str]:
     """The processes of the group's commands that run yet, without the stop methods themselves. Raises SundogError."""
     begun = [one for one in contracts(host.run) if not one.zone and one.method != "stop"]
     pids = {one.name: [pid for contract in begun if contract.fmri == one.instance(group.name)

@@ -1,5 +1,5 @@
 """What the methods of one group have reported on this host, and what they may have left behind. Pure."""
-from typing import Dict, Iterable, Mapping, Set
+from typing import Iterable, Mapping
 
 from sundog.daemon.groups.leftovers import LEFT
 
@@ -9,10 +9,10 @@ class Outcomes:
 
     def __init__(self, fmris: Iterable[str]) -> None:
         # Instances whose start has had a permit, with no good stop since; perhaps from an earlier run of the daemon.
-        self.permitted: Set[str] = set(fmris)
-        self.refusals: Dict[str, str] = {}              # of starts without a permit, which have left nothing
-        self.start_errors: Dict[str, str] = {}
-        self.stop_errors: Dict[str, str] = {}
+        self.permitted: set[str] = set(fmris)
+        self.refusals: dict[str, str] = {}              # of starts without a permit, which have left nothing
+        self.start_errors: dict[str, str] = {}
+        self.stop_errors: dict[str, str] = {}
 
     def begin(self, left: Mapping[str, str]) -> None:
         """A new order forgets all errors except `left`."""
@@ -40,9 +40,9 @@ class Outcomes:
         self.start_errors.pop(fmri, None)
         self.stop_errors.pop(fmri, None)
 
-    def of_starts(self) -> Dict[str, str]:
+    def of_starts(self) -> dict[str, str]:
         return {**self.refusals, **self.start_errors}
 
-    def left(self) -> Dict[str, str]:
+    def left(self) -> dict[str, str]:
         """What may be here though it is disabled, and why: what a start method said, or a reason of leftovers.py."""
         return {**self.start_errors, **dict.fromkeys(self.stop_errors, LEFT)}

@@ -3,7 +3,7 @@
 They are stopped by their old SMF instances. Execution.reconfigure starts them again by the new ones.
 """
 import asyncio
-from typing import Collection, Mapping, Optional, Sequence, Tuple
+from typing import Collection, Mapping, Optional, Sequence
 
 from sundog.daemon.groups.execute import Execution
 from sundog.daemon.groups.track import ACTIVE, HELD, IDLE, PAUSED
@@ -24,7 +24,7 @@ class StopFailed(ConfigProblem):
 class Pauses:
     def __init__(self, execution: Execution) -> None:
         self._execution = execution
-        self._failure: Optional[Tuple[int, StopFailed]] = None      # with the configuration's version
+        self._failure: Optional[tuple[int, StopFailed]] = None      # with the configuration's version
 
     async def stop(self, version: int, resources: Mapping[str, Sequence[str]]) -> None:
         """Return when each group has these resources stopped, or has left this host. Raises StopFailed.

@@ -5,7 +5,7 @@ It is part of the coordinator, so it works without the monitor, with `watch: off
 import asyncio
 import time
 from functools import partial
-from typing import Callable, Collection, Dict, Iterator, Optional, Tuple
+from typing import Callable, Collection, Iterator, Optional
 
 from sundog.core.group import mirrors
 from sundog.core.ledger import formats
@@ -39,8 +39,8 @@ class WatchedPool:
         self.surveyor = PoolSurveyor(run, recorded.current)
         self.stale_since = recorded.stale_since
         self.found: Optional[PoolDevices] = None
-        self.stale: Tuple[str, ...] = ()
-        self.logged_stale: Tuple[str, ...] = ()
+        self.stale: tuple[str, ...] = ()
+        self.logged_stale: tuple[str, ...] = ()
         self.is_warned = False
 
 
@@ -55,7 +55,7 @@ class PoolWatch:
         self._ledger = ledger
         self._happen = happen
         self._tell = tell
-        self._pools: Dict[str, WatchedPool] = {}        # by FMRI
+        self._pools: dict[str, WatchedPool] = {}        # by FMRI
         self._turn = asyncio.Lock()                     # an older result must not overtake a newer one
         self._checked_at = loop.time()
 
@@ -87,7 +87,7 @@ class PoolWatch:
         return pool.found not in (None, entry.devices.get(pool.thing)) and entry.epoch == pool.epoch \
             and entry.state != OFFLINE
 
-    def _imported(self, forced: Collection[str]) -> Iterator[Tuple[str, str, str]]:
+    def _imported(self, forced: Collection[str]) -> Iterator[tuple[str, str, str]]:
         """FMRI, group and name of each pool whose start has succeeded. One that a start refuses is not recorded."""
         for group in self._execution.active():
             track = self._execution.tracks[group]
@@ -97,7 +97,7 @@ class PoolWatch:
                     yield from ((fmri, group, thing.removeprefix("pool ")) for thing in resource.holds
                                 if thing.startswith("pool "))
 
-    async def _check(self, forced: Collection[str] = ()) -> Dict[str, WatchedPool]:
+    async def _check(self, forced: Collection[str] = ()) -> dict[str, WatchedPool]:
         """Return the pools that were checked, by FMRI."""
         async with self._turn:
             if self.run is not None and self._ledger().format >= formats.THIRD:

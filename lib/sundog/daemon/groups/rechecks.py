@@ -5,7 +5,7 @@ The first check follows the group's stop at once. More follow while they can cha
 import asyncio
 import contextlib
 from functools import partial
-from typing import Callable, Dict, Mapping, Optional, Sequence, Set, Tuple
+from typing import Callable, Mapping, Optional, Sequence
 
 from sundog.config.model import Cluster, Resource
 from sundog.core.group import mirrors, rechecks
@@ -20,15 +20,15 @@ _LOOK_S = 0.25
 #: A check that reads all disks may take long: the pause after it is at least this many times as long.
 _REST = 3.0
 
-Failing = Callable[[Cluster, Mapping[str, Sequence[Resource]], Mapping[str, Mapping[str, str]]], Set[str]]
+Failing = Callable[[Cluster, Mapping[str, Sequence[Resource]], Mapping[str, Mapping[str, str]]], set[str]]
 
 
 class Rechecks:
     """`failing` blocks, and gives the groups whose preflight fails. `passes` hears of those that begin to pass."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, node: str, cluster: Callable[[], Cluster],
-                 ledger: Callable[[], Ledger], failing: Failing, bad_monitors: Callable[[], Tuple[str, ...]],
-                 happen: Callable[[Event], None], passes: Callable[[Set[str]], None]) -> None:
+                 ledger: Callable[[], Ledger], failing: Failing, bad_monitors: Callable[[], tuple[str, ...]],
+                 happen: Callable[[Event], None], passes: Callable[[set[str]], None]) -> None:
         self._loop = loop
         self._node = node
         self._cluster = cluster
@@ -37,7 +37,7 @@ class Rechecks:
         self._bad_monitors = bad_monitors
         self._happen = happen
         self._passes = passes
-        self._results: Dict[str, Recheck] = {}
+        self._results: dict[str, Recheck] = {}
         self._next_at = 0.0
 
     def check_soon(self) -> None:
@@ -46,7 +46,7 @@ class Rechecks:
 
     async def run(self) -> None:
         seen: Optional[Ledger] = None
-        due: Dict[str, Failure] = {}
+        due: dict[str, Failure] = {}
         while True:
             if self._ledger() is not seen:
                 seen = self._ledger()

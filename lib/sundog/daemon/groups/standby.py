@@ -1,5 +1,5 @@
 """Tells when this host could not take a group that runs elsewhere, so that nobody learns it from a failover."""
-from typing import Callable, Dict, Mapping
+from typing import Callable, Mapping
 
 Tell = Callable[[str, str, str, str], None]
 
@@ -11,7 +11,7 @@ class Standby:
         """`tell`: code, severity, text, group."""
         self._tell = tell
         self._before: Mapping[str, str] = {}
-        self._told: Dict[str, str] = {}
+        self._told: dict[str, str] = {}
 
     def found(self, unfit: Mapping[str, str], groups: Mapping[str, object]) -> None:
         """`unfit`: group -> what a look has against it here; `groups`: those that the configuration has."""

@@ -8,7 +8,7 @@ does not call off a disable that waits. With layers, nothing below a resource th
 A dependent that is merely offline does not count as down: svc.startd may start it between a look and the next order.
 The group's own instance holds nothing, and goes with the first layer.
 """
-from typing import Dict, List, NamedTuple, Optional, Set, Tuple, Union
+from typing import NamedTuple, Optional, Union
 
 from sundog.daemon.groups.findings import DISABLED, MAINTENANCE, OFFLINE, Disable, Seen, stop_order
 from sundog.daemon.groups.instances import Instances
@@ -35,18 +35,18 @@ class Ended(NamedTuple):
 
 class Leftovers(NamedTuple):
     """These instances are disabled, and must be stopped directly before the stop goes on."""
-    fmris: Tuple[str, ...]
+    fmris: tuple[str, ...]
 
 
 class Stopping:
     """Made anew for each order. `scope`: the instances that are to go down, with all resources that need them."""
 
-    def __init__(self, instances: Instances, outcomes: Outcomes, scope: Tuple[str, ...]) -> None:
+    def __init__(self, instances: Instances, outcomes: Outcomes, scope: tuple[str, ...]) -> None:
         self._instances = instances
         self._outcomes = outcomes
         self._scope = scope
         group = instances.group
-        self._dependents: Dict[str, List[str]] = {fmri: [] for fmri in scope}
+        self._dependents: dict[str, list[str]] = {fmri: [] for fmri in scope}
         fmri_of = {name: fmri for fmri, name in instances.names.items()}
         for one in group.resources:
             for name in one.needs:
@@ -54,14 +54,14 @@ class Stopping:
                     self._dependents[fmri_of[name]].append(fmri_of[one.name])
         self._top_down = [fmri for fmri in (group.instance, *map(fmri_of.__getitem__, stop_order(group)))
                           if fmri in self._dependents]
-        self.ordered: Set[str] = set()                  # given to svcadm disable
-        self._cleared: Set[str] = set()                 # given to it once more, to leave an older maintenance
+        self.ordered: set[str] = set()                  # given to svcadm disable
+        self._cleared: set[str] = set()                 # given to it once more, to leave an older maintenance
         self._maintenance_since: Optional[float] = None
         self._refused_since: Optional[float] = None     # when svcadm failed first
         self._order_again = False
         self._reminders = 0
 
-    def first_layer(self) -> Tuple[str, ...]:
+    def first_layer(self) -> tuple[str, ...]:
         """What no resource needs. The states are not consulted, as they may be a second old."""
         return self._order([fmri for fmri in self._scope if not self._dependents[fmri]]).fmris
 
@@ -103,9 +103,9 @@ class Stopping:
         """svc.startd may not have acted yet on an enable of ours: that needs a disable, whatever svcs shows."""
         return self._instances.states[fmri] == Seen(DISABLED, False) and fmri not in self._instances.enabling
 
-    def _exposed(self, left: Set[str]) -> List[str]:
+    def _exposed(self, left: set[str]) -> list[str]:
         """The instances above which everything is down and not among `left`."""
-        gone: Set[str] = set()
+        gone: set[str] = set()
         exposed = []
         for fmri in self._top_down:
             if gone.issuperset(self._dependents[fmri]):
@@ -114,13 +114,13 @@ class Stopping:
                     gone.add(fmri)
         return exposed[::-1]
 
-    def _order(self, fmris: List[str]) -> Disable:
+    def _order(self, fmris: list[str]) -> Disable:
         self.ordered.update(fmris)
         self._instances.enabling.difference_update(fmris)
         self._instances.still_since = self._maintenance_since = None
         return Disable(tuple(fmris), "")
 
-    def _judge_maintenance(self, now: float, exposed: List[str]) -> Union[Ended, Disable, None]:
+    def _judge_maintenance(self, now: float, exposed: list[str]) -> Union[Ended, Disable, None]:
         """An instance that stays in maintenance after its disable, though no stop method said that it failed."""
         instances = self._instances
         maintenance = [fmri for fmri in instances.in_maintenance() if fmri in exposed]
@@ -138,7 +138,7 @@ class Stopping:
         return self._end_killed(maintenance) or (
             self._order(older) if older else Ended(False, instances.reason(maintenance[0], {})))
 
-    def _remind(self, now: float, exposed: List[str]) -> Union[Ended, Disable, None]:
+    def _remind(self, now: float, exposed: list[str]) -> Union[Ended, Disable, None]:
         instances = self._instances
         if instances.still_since is None:
             self._reminders = 0
@@ -156,7 +156,7 @@ class Stopping:
         return Disable(tuple(fmri for fmri in exposed if not self._is_down(fmri)),
                        "still enabled while the group is stopping")
 
-    def _end_killed(self, maintenance: List[str]) -> Optional[Disable]:
+    def _end_killed(self, maintenance: list[str]) -> Optional[Disable]:
         """Commands that took no notice of SIGTERM: SMF has killed them, and the direct stop sees to the rest."""
         group = self._instances.group
         start_errors = self._outcomes.start_errors

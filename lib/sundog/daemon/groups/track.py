@@ -4,7 +4,7 @@ The methods report their outcome at once; a look at all states (execute.py) tell
 operator did, and that everything is really disabled.
 """
 from dataclasses import replace
-from typing import Collection, List, Mapping, Optional, Set, Tuple
+from typing import Collection, Mapping, Optional
 
 from sundog.config.model import Group
 from sundog.core.ledger import events
@@ -65,16 +65,16 @@ class Track(Instances):
     def _begin(self, left: Mapping[str, str] = {}) -> None:
         self._outcomes.begin(left)
         self._stopping = Stopping(self, self._outcomes, self._scope)
-        self._told: Set[str] = set()
+        self._told: set[str] = set()
         self._enabled_seen = False
         self._is_requested = False                      # by svcadm enable, and not yet passed on to the cluster
         self._measure_anew()
         self.sweeping: Optional[Sweep] = None           # the direct stops that are waited for
-        self._mending: Tuple[str, ...] = ()             # on their way out of maintenance, to be started again
+        self._mending: tuple[str, ...] = ()             # on their way out of maintenance, to be started again
 
     def _forget_absent(self) -> None:
         """The next start is one of the whole group."""
-        self._not_added: Set[str] = set()               # added instances whose start has failed
+        self._not_added: set[str] = set()               # added instances whose start has failed
         self.starts.withheld.clear()
         self._await(())
 
@@ -96,7 +96,7 @@ class Track(Instances):
     def rises(self) -> bool:
         return self.phase in (ACTIVATING, RETURNING)
 
-    def follow(self, group: Group) -> List[Finding]:
+    def follow(self, group: Group) -> list[Finding]:
         """The same resources under other settings, and perhaps more of them, which start if the group is up.
 
         Only a group that is PAUSED may have lost or changed resources.
@@ -114,7 +114,7 @@ class Track(Instances):
         self._await((*self._adding, *added) if is_online else self._adding)
         return [self._enable(added)] if added and (self.phase == ACTIVE or self.rises and not self._mending) else []
 
-    def _await(self, adding: Tuple[str, ...]) -> None:
+    def _await(self, adding: tuple[str, ...]) -> None:
         """An added resource is not watched until it has started: a mistake in it must not restart or move the group."""
         self._adding, group = adding, self.group
         absent = {self.names[fmri] for fmri in adding}
@@ -133,11 +133,11 @@ class Track(Instances):
             for fmri, seen in self.states.items())
         return self.phase == ACTIVE and resource in self.starts.suspended and is_down
 
-    def _kept_stopped(self) -> Set[str]:
+    def _kept_stopped(self) -> set[str]:
         """The instances that a restart of other resources does not enable."""
         return {fmri for fmri, name in self.names.items() if name in self.starts.withheld} | self._not_added
 
-    def _not_awaited(self) -> Set[str]:
+    def _not_awaited(self) -> set[str]:
         """The instances without which the group is online again: those kept stopped or being added, and all above."""
         absent = {self.names[fmri] for fmri in self._adding if self.names[fmri] != self._restarts}
         names = set().union(*(needing(self.group, name) for name in absent.union(self.starts.withheld)
@@ -149,7 +149,7 @@ class Track(Instances):
         self.starts.release(restarted)
         self._not_added = {fmri for fmri in self._not_added if self.names[fmri] not in retried}
 
-    def _broken(self) -> List[str]:
+    def _broken(self) -> list[str]:
         """The instances in maintenance that are a failure of the group."""
         return [fmri for fmri in self.in_maintenance() if fmri not in self._adding and fmri not in self._kept_stopped()]
 
@@ -193,7 +193,7 @@ class Track(Instances):
                 self.starts.withhold(name, HAS_STOPPED)
         return True
 
-    def activate(self, epoch: int) -> List[Finding]:
+    def activate(self, epoch: int) -> list[Finding]:
         """What failed while this daemon was away is in maintenance yet: it is started again with what waits for it."""
         if self.phase == IDLE:
             self._outcomes.permitted = set()
@@ -204,14 +204,14 @@ class Track(Instances):
         self._forget_absent()
         return self._mend(broken)
 
-    def deactivate(self, epoch: int, gentle: bool = False) -> Tuple[str, ...]:
+    def deactivate(self, epoch: int, gentle: bool = False) -> tuple[str, ...]:
         """The instances to disable first. `gentle`: where it does not stop, all of it is started again."""
         self.epoch = epoch
         self._restarts = ""
         self._gentle = gentle
         return self._take_down(DEACTIVATING, self._fmris)
 
-    def restart(self, epoch: int, resource: str) -> Tuple[str, ...]:
+    def restart(self, epoch: int, resource: str) -> tuple[str, ...]:
         """The instances to disable first. With it go whatever is in maintenance, and all that needs either."""
         self.epoch = epoch
         self._restarts = resource
@@ -223,7 +223,7 @@ class Track(Instances):
         return self._take_down(RESTARTING, tuple(fmri for fmri in self._fmris
                                                  if self.names.get(fmri) in names or fmri in broken))
 
-    def pause(self, resources: Collection[str]) -> Tuple[str, ...]:
+    def pause(self, resources: Collection[str]) -> tuple[str, ...]:
         """The instances to disable first. `resources` include all their dependents, and stay down until `resume`."""
         self._restarts = _CHANGE
         self._gentle = False
@@ -236,11 +236,11 @@ class Track(Instances):
     def has_paused(self, resources: Collection[str]) -> bool:
         return self.phase == PAUSED and set(resources) <= {self.names.get(fmri) for fmri in self._scope}
 
-    def resume(self) -> List[Finding]:
+    def resume(self) -> list[Finding]:
         """Start what a pause has stopped."""
         return self._return("") if self.phase == PAUSED else []
 
-    def _take_down(self, phase: str, scope: Tuple[str, ...]) -> Tuple[str, ...]:
+    def _take_down(self, phase: str, scope: tuple[str, ...]) -> tuple[str, ...]:
         self.phase = phase
         self._scope = scope
         self._pausing = False
@@ -252,7 +252,7 @@ class Track(Instances):
                 self._outcomes.start_errors.setdefault(fmri, known_of(seen))
         return self._stopping.first_layer()
 
-    def order_failed(self, now: float, reason: str, enabling: bool) -> List[Finding]:
+    def order_failed(self, now: float, reason: str, enabling: bool) -> list[Finding]:
         """svcadm itself failed; what was ordered before it does not matter any more."""
         if enabling != self.rises:
             return []
@@ -276,7 +276,7 @@ class Track(Instances):
         self.starts.withhold(resource, why)
         return True
 
-    def outcome(self, fmri: str, method: str, ok: bool, error: str, refused: bool = False) -> List[Finding]:
+    def outcome(self, fmri: str, method: str, ok: bool, error: str, refused: bool = False) -> list[Finding]:
         """A method reports its end; `refused`: it had no permit, and has done nothing."""
         if method == "stop":
             self._outcomes.stopped(fmri, ok, error)
@@ -293,7 +293,7 @@ class Track(Instances):
             return self._came_up(True)
         return []
 
-    def look(self, now: float, states: States) -> List[Finding]:
+    def look(self, now: float, states: States) -> list[Finding]:
         """All instances as svcs shows them now."""
         self._take(now, states)
         self._looked_at = now
@@ -311,7 +311,7 @@ class Track(Instances):
         """That the group is disabled was not taken for an operator's word: the next look finds it again."""
         self._told.discard("operator-disabled")
 
-    def kept(self, epoch: int, why: str) -> List[Finding]:
+    def kept(self, epoch: int, why: str) -> list[Finding]:
         """A stop is not begun. What was found meanwhile has not been listened to: it is told again."""
         self._told.clear()
         if self.states[self.group.instance].state == DISABLED:      # by the operator who wanted it so
@@ -319,7 +319,7 @@ class Track(Instances):
             return self._return(why)
         return [events.Deactivated(self.group.name, epoch, False, why, kept=True)]
 
-    def lost(self, epoch: int, why: str) -> List[Finding]:
+    def lost(self, epoch: int, why: str) -> list[Finding]:
         """A stop is not begun, since nothing here can stop any more."""
         self.phase = HELD
         return [events.Deactivated(self.group.name, epoch, False, why)]
@@ -334,20 +334,20 @@ class Track(Instances):
         """Is it part of a layer of the stop under way, so that nothing runs above it?"""
         return self.stops and fmri in self._stopping.ordered
 
-    def interrupted(self, fmri: str) -> List[Finding]:
+    def interrupted(self, fmri: str) -> list[Finding]:
         """Somebody else stops this instance while the group starts: the start cannot succeed."""
         return self._came_up(False, f"{self.names[fmri]} was stopped while the group was starting")
 
-    def hopeless(self, reason: str) -> List[Finding]:
+    def hopeless(self, reason: str) -> list[Finding]:
         """The stop that is under way cannot end."""
         return self._ended(False, reason, final=True) if self.stops else []
 
-    def still_runs(self, reason: str) -> List[Finding]:
+    def still_runs(self, reason: str) -> list[Finding]:
         """The stop that SMF has finished has failed after all."""
         self.phase = DEACTIVATING
         return self._ended(False, reason)
 
-    def swept(self, ok: bool, reason: str, final: bool = False, resource: str = "") -> List[Finding]:
+    def swept(self, ok: bool, reason: str, final: bool = False, resource: str = "") -> list[Finding]:
         """The stops that a Sweep asked for are through. `final`: what is left lets nothing be started beside it."""
         if self.stops and ok and self.sweeping is not None:
             for fmri, name in self.names.items():
@@ -365,7 +365,7 @@ class Track(Instances):
 
     # ---- looking
 
-    def _look_activating(self, now: float) -> List[Finding]:
+    def _look_activating(self, now: float) -> list[Finding]:
         name = self.group.name
         awaited = self.states.keys() - self._not_awaited()
         maintenance = [fmri for fmri in self.in_maintenance() if fmri in awaited]
@@ -382,7 +382,7 @@ class Track(Instances):
             return self._came_up(False, f"stuck for {STUCK_S:g} s: {self.others(ONLINE)}")
         return []
 
-    def _came_up(self, ok: bool, reason: str = "", resource: str = "") -> List[Finding]:
+    def _came_up(self, ok: bool, reason: str = "", resource: str = "") -> list[Finding]:
         """A start has come to its end: the first one here, or that after a restart or a stop that was given up."""
         name = self.group.name
         epoch = self.epoch
@@ -399,8 +399,8 @@ class Track(Instances):
         # What has not come up again shows at the next look, as the failure of an active group.
         return [events.Deactivated(name, epoch, False, given_up, kept=True)]
 
-    def _look_adding(self) -> List[Finding]:
-        findings: List[Finding] = []
+    def _look_adding(self) -> list[Finding]:
+        findings: list[Finding] = []
         for fmri in self._adding:
             if self.states[fmri] == Seen(ONLINE, False):
                 self._await(tuple(other for other in self._adding if other != fmri))
@@ -415,12 +415,12 @@ class Track(Instances):
                 findings.append(self._enable((fmri,)))  # svcadm has failed
         return findings
 
-    def _look_withheld(self) -> List[Finding]:
+    def _look_withheld(self) -> list[Finding]:
         """An older svc.startd puts an instance whose restart was refused in maintenance, where it is not to stay."""
         fmris = tuple(fmri for fmri in self.in_maintenance() if self.names.get(fmri) in self.starts.withheld)
         return [Disable(fmris, "")] if fmris else []
 
-    def _look_active(self) -> List[Finding]:
+    def _look_active(self) -> list[Finding]:
         name = self.group.name
         maintenance = self._broken()
         if maintenance:
@@ -434,7 +434,7 @@ class Track(Instances):
             return self._once("operator-disabled", events.OperatorDisabled(name))
         return []
 
-    def _look_deactivating(self, now: float) -> List[Finding]:
+    def _look_deactivating(self, now: float) -> list[Finding]:
         if self.sweeping is not None:
             return []
         found = self._stopping.look(now)
@@ -446,12 +446,12 @@ class Track(Instances):
             return [self.sweeping]
         return [] if found is None else [found]
 
-    def _look_idle(self) -> List[Finding]:
+    def _look_idle(self) -> list[Finding]:
         """Nothing of the group may be enabled here: whoever enabled it meant the cluster, or went around it."""
         own = self.states[self.group.instance]
         astray = tuple(fmri for fmri in self.names
                        if self.states[fmri].is_enabled and not self.states[fmri].moving)
-        findings: List[Finding] = []
+        findings: list[Finding] = []
         if own.is_enabled and not own.moving:
             # Lasting: the wish goes to the cluster now, and must not come up again at the next boot.
             findings.append(Disable((self.group.instance,), "the cluster decides", lasting=True))
@@ -467,7 +467,7 @@ class Track(Instances):
             findings.append(events.OperatorEnabled(self.group.name))
         return findings
 
-    def _ended(self, ok: bool, reason: str, final: bool = False) -> List[Finding]:
+    def _ended(self, ok: bool, reason: str, final: bool = False) -> list[Finding]:
         """A stop has come to its end. `final`: nothing can be started here again."""
         if self._pausing:
             self._pausing = False
@@ -490,20 +490,20 @@ class Track(Instances):
 
     # ---- starting again
 
-    def _return(self, given_up: str) -> List[Finding]:
+    def _return(self, given_up: str) -> list[Finding]:
         """Bring all of the group up here again; `given_up`: why the stop before this has failed."""
         self.phase = RETURNING
         self._given_up = given_up
         return self._mend(self._broken())
 
-    def _mend(self, broken: List[str]) -> List[Finding]:
+    def _mend(self, broken: list[str]) -> list[Finding]:
         """Take these out of their maintenance, and bring all up."""
         left = {fmri: LEFT for fmri in broken if fmri in self.names}
         self._begin(left)
         self._mending = tuple(broken)
         return [Disable(self._mending, "")] if broken else self._start_again()
 
-    def _look_mending(self, now: float) -> List[Finding]:
+    def _look_mending(self, now: float) -> list[Finding]:
         """SMF leaves a maintenance by a disable, and knows no more of the processes that a failed stop has left."""
         if self.sweeping is not None:
             return []
@@ -520,20 +520,20 @@ class Track(Instances):
         self._mending = ()
         return self._start_again()
 
-    def _start_again(self) -> List[Finding]:
+    def _start_again(self) -> list[Finding]:
         own = self.group.instance
         # What an operator has disabled meanwhile stays so: of a restart the group's own instance is no part.
         self.sweeping, self._enabled_seen = None, own not in self._scope
         left_out = self._kept_stopped() | ({own} - set(self._scope))
         return [self._enable(tuple(fmri for fmri in self._fmris if fmri not in left_out))]
 
-    def _enable(self, fmris: Tuple[str, ...]) -> Enable:
+    def _enable(self, fmris: tuple[str, ...]) -> Enable:
         self.enabling.update(fmris)
         self.starts.ordered([name for fmri, name in self.names.items()
                              if fmri in fmris and not self.states.get(fmri, Seen(DISABLED, False)).is_enabled])
         return Enable(fmris)
 
-    def _once(self, what: str, finding: Finding) -> List[Finding]:
+    def _once(self, what: str, finding: Finding) -> list[Finding]:
         if what in self._told:
             return []
         self._told.add(what)

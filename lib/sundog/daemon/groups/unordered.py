@@ -3,7 +3,6 @@
 svc.startd runs such a stop method under dependents that are online, or whose start method still runs. So the method
 asks first, and waits while the coordinator takes them down in layers. Pure.
 """
-from typing import Tuple
 
 from sundog.daemon.groups.findings import DISABLED, MAINTENANCE, OFFLINE, States, needing
 from sundog.daemon.groups.instances import Instances
@@ -12,7 +11,7 @@ from sundog.solaris.smf import UNFINISHED
 _NOT_RUNNING = (DISABLED, OFFLINE, MAINTENANCE, *UNFINISHED)
 
 
-def running_above(instances: Instances, fmri: str, states: States) -> Tuple[str, ...]:
+def running_above(instances: Instances, fmri: str, states: States) -> tuple[str, ...]:
     """The resources that need this instance, and that run, start or stop."""
     above = needing(instances.group, instances.names[fmri])
     return tuple(name for other, name in instances.names.items() if name in above and other != fmri and other in states

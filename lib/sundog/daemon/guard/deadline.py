@@ -1,6 +1,6 @@
 """The daemon's side of failfast: tells it the deadline, and knows whether it has acknowledged the current one."""
 import asyncio
-from typing import Callable, List, Optional
+from typing import Callable, Optional
 
 from sundog.failfast import sockets
 from sundog.failfast.ending import reset
@@ -27,12 +27,12 @@ class DeadlineKeeper:
         self.expire = expire
         self.at: Optional[float] = None
         self.acknowledged = False
-        self.other: Callable[[List[bytes]], None] = lambda words: None
+        self.other: Callable[[list[bytes]], None] = lambda words: None
         self._condemned = False
         self._id = first_id
         self._silent = False
         self._retry: Optional[asyncio.TimerHandle] = None
-        self._waiting: List["asyncio.Future[bool]"] = []
+        self._waiting: list["asyncio.Future[bool]"] = []
         self._sock, _ = sockets.bind_privately(own)
         sockets.remove(own)             # where an earlier release has bound it
         sockets.hide_earlier(peer)

@@ -3,7 +3,7 @@
 A host that runs something resets itself once a trouble has lasted its time; one that runs nothing is not placed upon.
 """
 import asyncio
-from typing import Callable, Dict, List, Optional
+from typing import Callable, Optional
 
 from sundog.config.model import Probe, Protection
 from sundog.daemon.guard.probes import Check, Incurable, Prober, can_have, can_start, can_write
@@ -47,7 +47,7 @@ class Health:
         self.active = active
         self.condemn = condemn
         self.changed = changed
-        checks: Dict[str, Check] = {
+        checks: dict[str, Check] = {
             "processes": can_start, "memory": lambda: can_have(self.protection().reserve_bytes),
             ROOT_DISK: lambda: can_write(f"{folder}/probe")}
         self.troubles = {name: Trouble(name) for name in checks}
@@ -69,11 +69,11 @@ class Health:
         """Why no group should be placed here; "": nothing speaks against it."""
         return "; ".join(self.sick())
 
-    def sick(self) -> List[str]:
+    def sick(self) -> list[str]:
         return [trouble.text for name, trouble in self.troubles.items()
                 if trouble.text and self._spec(name).action != "ignore"]
 
-    def said(self) -> Dict[str, str]:
+    def said(self) -> dict[str, str]:
         """Probe -> "well", or what is wrong, for the status."""
         return {name: trouble.text or "well" for name, trouble in self.troubles.items()}
 

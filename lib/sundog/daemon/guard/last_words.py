@@ -6,7 +6,7 @@ import asyncio
 import json
 import os
 import zlib
-from typing import Any, Callable, List, Optional
+from typing import Any, Callable, Optional
 
 from sundog.daemon.audited import AuditedJournal
 from sundog.daemon.journal import Entry, Journal, stamped
@@ -38,7 +38,7 @@ class LastWords:
         lan.last_words = self._heard
         journal.follow(self._follow)
 
-    def kept(self) -> List[Entry]:
+    def kept(self) -> list[Entry]:
         return [entry for entry in self._kept.last(_KEPT_LINES) if _whole(entry) and "host" in entry]
 
     def before(self, condemn: Callable[[], None], why: Callable[[], str]) -> Callable[[], None]:
@@ -91,7 +91,7 @@ class LastWords:
                 self._journal.put({**entry, "host": node})
 
 
-def _datagram(lines: List[Entry]) -> bytes:
+def _datagram(lines: list[Entry]) -> bytes:
     """As many of the last lines as fit."""
     short = [{**{key: shorten_message(one[key], LONGEST_TEXT) for key in _FIELDS}, "at": one.get("at")}
              for one in lines]

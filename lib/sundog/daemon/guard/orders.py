@@ -4,7 +4,7 @@ How a host ends (reset or panic), the watchdog, and the deadline of the node's o
 version refuses these words and goes on holding the lease's deadline; that is told once.
 """
 import asyncio
-from typing import Callable, Dict, List, Optional, Tuple
+from typing import Callable, Optional
 
 from sundog.config.model import Protection, Watchdog
 from sundog.solaris.watchdog import INTERRUPTS, ipmitool
@@ -27,15 +27,15 @@ class Orders:
         self.node = node
         self._send = send
         self.tell = tell
-        self.state: Dict[str, str] = {}                 # what failfast said of itself last
+        self.state: dict[str, str] = {}                 # what failfast said of itself last
         self.heard_at: Optional[float] = None           # when it last answered
-        self._wanted: Dict[str, str] = {"expiry": Protection().expiry, "watchdog": "off", "stop": "none"}
-        self._known: Dict[str, str] = {}                # what it has acknowledged
-        self._asked: Dict[str, Tuple[str, str]] = {}    # id -> verb, value
+        self._wanted: dict[str, str] = {"expiry": Protection().expiry, "watchdog": "off", "stop": "none"}
+        self._known: dict[str, str] = {}                # what it has acknowledged
+        self._asked: dict[str, tuple[str, str]] = {}    # id -> verb, value
         self._old = False
         self._count = 0
         self._timer: Optional[asyncio.TimerHandle] = None
-        self._changed: "List[asyncio.Future[None]]" = []
+        self._changed: "list[asyncio.Future[None]]" = []
 
     def follow(self, protection: Protection) -> None:
         """The configuration says this; the same again changes nothing."""
@@ -92,7 +92,7 @@ class Orders:
 
     # ---- answers
 
-    def take(self, words: List[bytes]) -> None:
+    def take(self, words: list[bytes]) -> None:
         said = [word.decode("ascii", "replace") for word in words]
         if len(said) < 2:
             return
@@ -117,7 +117,7 @@ class Orders:
             self.tell("FAILFAST-OLD", "warning", "failfast is of an earlier version: it holds the lease's deadline, "
                       "but knows of no panic, no watchdog and no time for a shutdown; svcadm restart failfast")
 
-    def _hear(self, state: Dict[str, str]) -> None:
+    def _hear(self, state: dict[str, str]) -> None:
         before = self.state
         self.state = state
         self._old = False

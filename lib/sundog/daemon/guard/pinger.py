@@ -8,7 +8,7 @@ import ipaddress
 import os
 import socket
 import struct
-from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Set, Tuple
+from typing import Any, Callable, Iterable, Mapping, Optional
 
 from sundog.config.fields import Cidr
 from sundog.config.model import Cluster
@@ -40,7 +40,7 @@ def echo(kind: int, identifier: int, sequence: int, nonce: bytes) -> bytes:
     return _HEAD.pack(kind, 0, checksum(raw), identifier, sequence) + nonce
 
 
-def reply_in(family: int, packet: bytes) -> Optional[Tuple[int, int, bytes]]:
+def reply_in(family: int, packet: bytes) -> Optional[tuple[int, int, bytes]]:
     """(identifier, sequence, nonce) of the echo reply that a raw socket has read; None: it is something else.
 
     IPv4 comes with its header, of a length that it says itself; IPv6 without (RFC 3542).
@@ -53,7 +53,7 @@ def reply_in(family: int, packet: bytes) -> Optional[Tuple[int, int, bytes]]:
     return identifier, sequence, packet[_HEAD.size:_HEAD.size + _NONCE]
 
 
-def addresses_of(cluster: Cluster) -> Dict[str, str]:
+def addresses_of(cluster: Cluster) -> dict[str, str]:
     """Floating address -> its group."""
     return {word.address: group.name for group in cluster.groups.values()
             for resource in group.resources for word in resource.words if isinstance(word, Cidr)}
@@ -69,13 +69,13 @@ class Pinger:
         self.tell = tell
         self._silent = silent
         self._here = here
-        self.answered: Dict[str, float] = {}            # address -> when it last did
+        self.answered: dict[str, float] = {}            # address -> when it last did
         self.reached_at: Optional[float] = None         # the newest round that reached enough targets
-        self._sockets: Dict[int, socket.socket] = {}
+        self._sockets: dict[int, socket.socket] = {}
         self._identifier = struct.unpack(">H", os.urandom(2))[0]
         self._nonce = os.urandom(_NONCE)
         self._sequence = 0
-        self._rounds: Dict[int, Tuple[float, Set[str]]] = {}    # sequence -> begun at, targets that answered
+        self._rounds: dict[int, tuple[float, set[str]]] = {}    # sequence -> begun at, targets that answered
         self._timer: Optional[asyncio.TimerHandle] = None
         self._since = loop.time()
         self._lost = False
@@ -114,7 +114,7 @@ class Pinger:
         self._rounds[self._sequence] = (self.loop.time(), set())
         if len(self._rounds) > _ROUNDS:
             del self._rounds[next(iter(self._rounds))]
-        probed: List[str] = []
+        probed: list[str] = []
         if self._silent():
             here = set(self._here())
             probed = [address for address, group in self._addresses.items() if group not in here]
@@ -198,7 +198,7 @@ class Pinger:
         return ", ".join(f"{target} {'answers' if state['answers'] else 'is silent'}"
                          for target, state in self.state()["targets"].items())
 
-    def state(self) -> Dict[str, Any]:
+    def state(self) -> dict[str, Any]:
         """For status and JSON. Ages are seconds; null: never."""
         now = self.loop.time()
         arbiter = self.cluster.arbiter

@@ -5,7 +5,7 @@ over with something older. So of a node's workers only that of the name which co
 """
 import threading
 from contextlib import contextmanager
-from typing import Dict, Iterator
+from typing import Iterator
 
 from sundog.daemon.holders.known import Racks
 from sundog.link.holder import HolderFailed, HolderRefused
@@ -17,8 +17,8 @@ class Aliases:
     def __init__(self, racks: Racks) -> None:
         self._racks = racks
         self._lock = threading.Lock()
-        self._found: Dict[str, str] = {}                # holder -> life
-        self._using: Dict[str, str] = {}                # the same, of those that may be writing now
+        self._found: dict[str, str] = {}                # holder -> life
+        self._using: dict[str, str] = {}                # the same, of those that may be writing now
 
     @contextmanager
     def using(self, holder: str, life: str) -> Iterator[None]:

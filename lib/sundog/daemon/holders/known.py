@@ -5,7 +5,7 @@ A holder that the configuration names no more still votes until the ledger has a
 import dataclasses
 import json
 from dataclasses import replace
-from typing import Any, Dict, Iterable, Mapping
+from typing import Any, Iterable, Mapping
 
 from sundog.config.install import write_whole
 from sundog.config.model import Cluster, DiskHolder, PassiveHolder, WitnessHolder, ZooKeeperHolder
@@ -20,7 +20,7 @@ class Racks:
 
     def __init__(self, path: str) -> None:
         self._path = path
-        self.known: Dict[str, PassiveHolder] = {}
+        self.known: dict[str, PassiveHolder] = {}
         try:
             with open(path, encoding="utf-8") as file:
                 self.known = {name: _holder(**spec) for name, spec in json.load(file).items()}
@@ -46,7 +46,7 @@ class Racks:
             write_whole(self._path, json.dumps(specs).encode() + b"\n")
 
 
-def _spec(holder: PassiveHolder) -> Dict[str, Any]:
+def _spec(holder: PassiveHolder) -> dict[str, Any]:
     """Without what earlier versions did not know, where it is not used."""
     return {key: value for key, value in dataclasses.asdict(holder).items() if key not in _LATER or value}
 

@@ -4,7 +4,7 @@ A node that has come into the cluster claims the disks of all nodes, before anyt
 a permit while a disk of this node's answers and has not its key. From then on it looks every 10 s.
 """
 import asyncio
-from typing import Callable, Collection, Dict, List, Mapping, Optional, Sequence, Set, Tuple, Union
+from typing import Callable, Collection, Mapping, Optional, Sequence, Union
 
 from sundog.config.model import Cluster
 from sundog.config.sections import scsi
@@ -47,11 +47,11 @@ class Reservations:
         self.tell = tell
         self.run = run
         self.leased_from = leased_from
-        self._states: Dict[str, Tuple[str, str]] = {}   # disk -> how it is, and what was said of it
-        self._writers: Set[str] = set()                 # groups that had their permit, or were found running
-        self._keyed: Set[str] = set()                   # disks on which our key has been seen
+        self._states: dict[str, tuple[str, str]] = {}   # disk -> how it is, and what was said of it
+        self._writers: set[str] = set()                 # groups that had their permit, or were found running
+        self._keyed: set[str] = set()                   # disks on which our key has been seen
         self._had_right = False
-        self._renewals: List[Tuple[float, "asyncio.Future[None]"]] = []
+        self._renewals: list[tuple[float, "asyncio.Future[None]"]] = []
         self._condemned = False
         self._wake = asyncio.Event()
         self._one = asyncio.Lock()
@@ -66,7 +66,7 @@ class Reservations:
         until = self.lease()
         return until is not None and self.loop.time() < until
 
-    def obstacles(self) -> List[str]:
+    def obstacles(self) -> list[str]:
         """What the last look found on this node's own disks that keeps every group from starting here."""
         refusing = {disk: text for disk, (state, text) in self._states.items() if state in (BARRED, FAILED)}
         own_disks = scsi.disks_of(self.cluster(), self.name) if refusing else ()
@@ -136,7 +136,7 @@ class Reservations:
         finally:
             self._renewals.remove(renewal)
 
-    async def _look(self, disks: Sequence[str]) -> Dict[str, Claim]:
+    async def _look(self, disks: Sequence[str]) -> dict[str, Claim]:
         """Claim the disks, and do what follows of what was found."""
         async with self._one:
             found = await self._claimed(disks)
@@ -148,7 +148,7 @@ class Reservations:
                 self._end(disk)
         return found
 
-    async def _claimed(self, disks: Sequence[str]) -> Dict[str, Claim]:
+    async def _claimed(self, disks: Sequence[str]) -> dict[str, Claim]:
         name = self.cluster().name
         by = Claimant(name, scsi.key(name, self.name), {node: scsi.key(name, node) for node in self.members()},
                       lambda: self.right and not self._writers, frozenset(self._keyed))

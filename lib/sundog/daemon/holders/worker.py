@@ -8,7 +8,7 @@ What a holder has of ours from before is read before the first write, and never 
 import asyncio
 import queue
 import threading
-from typing import Callable, Optional, Tuple
+from typing import Callable, Optional
 
 from sundog.core.ledger.effects import WriteDisk
 from sundog.core.ledger.events import DiskAnswered
@@ -20,7 +20,7 @@ from sundog.link.holder import HolderRefused, Passive
 
 Answer = Callable[[DiskAnswered], None]
 Tell = Callable[[str, str, str], None]  # code, severity, text
-Outcome = Tuple[Optional[Tuple[Block, ...]], Optional[SundogError]]
+Outcome = tuple[Optional[tuple[Block, ...]], Optional[SundogError]]
 
 
 class HolderWorker:
@@ -91,8 +91,8 @@ class HolderWorker:
         self.passive.close()
         self.aliases.leave(self.holder)
 
-    def _exchange(self, block: Optional[Block]) -> Tuple[Block, ...]:
-        blocks: Tuple[Block, ...] = ()
+    def _exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
+        blocks: tuple[Block, ...] = ()
         if block is None or not self._known:
             blocks = self._learned(self.passive.exchange(None))
         self._known = False                             # who may not write now has to read again before it does
@@ -100,7 +100,7 @@ class HolderWorker:
             self._known = True
             return blocks if block is None else self._learned(self.passive.exchange(paxos.merged(self._kept, block)))
 
-    def _learned(self, blocks: Tuple[Block, ...]) -> Tuple[Block, ...]:
+    def _learned(self, blocks: tuple[Block, ...]) -> tuple[Block, ...]:
         self._known = True
         self._kept = next((block for block in blocks if block.writer == self.me), None)
         return blocks

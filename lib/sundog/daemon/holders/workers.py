@@ -1,7 +1,7 @@
 """The passive holders that this node writes to, each with its worker."""
 import asyncio
 from dataclasses import replace
-from typing import Callable, Collection, Dict, List, Tuple
+from typing import Callable, Collection
 
 from sundog.config.model import Cluster, PassiveHolder, Timing, WitnessHolder, ZooKeeperHolder
 from sundog.core.ledger.effects import WriteDisk
@@ -58,8 +58,8 @@ class Holders:
     def __init__(self, racks: Racks, make: Make) -> None:
         self.racks = racks
         self._make = make
-        self._workers: Dict[str, Tuple[PassiveHolder, HolderWorker]] = {}
-        self._ending: List[Tuple[PassiveHolder, HolderWorker]] = []     # closed, and perhaps about something yet
+        self._workers: dict[str, tuple[PassiveHolder, HolderWorker]] = {}
+        self._ending: list[tuple[PassiveHolder, HolderWorker]] = []     # closed, and perhaps about something yet
         self._needed: Collection[str] = ()
 
     def write(self, order: WriteDisk) -> None:

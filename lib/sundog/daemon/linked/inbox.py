@@ -7,7 +7,7 @@ import asyncio
 import time
 from collections import defaultdict
 from functools import partial
-from typing import Dict, Optional
+from typing import Optional
 
 from sundog.config.model import Reaction
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry
@@ -30,7 +30,7 @@ class Inbox:
         self._daemon = daemon
         self._peers = peers
         self.records = records
-        self._locks: Dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
+        self._locks: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
     async def take(self, event: Event) -> Result:
         """On any host: pass it to the owner of each group."""

@@ -1,7 +1,7 @@
 """Takes the events of other clusters on every host, and checks their signatures."""
 import asyncio
 import errno
-from typing import Awaitable, Callable, Dict, Optional, Set, Tuple
+from typing import Awaitable, Callable, Optional
 
 from sundog.daemon.coordinator import Coordinator
 from sundog.daemon.linked import wire
@@ -14,7 +14,7 @@ MOST_AT_ONCE = 64
 _MOST_TOLD = 16
 
 #: An address and a port; None: all addresses of the host.
-Seat = Tuple[Optional[str], int]
+Seat = tuple[Optional[str], int]
 
 
 class Listener:
@@ -22,8 +22,8 @@ class Listener:
         self._daemon = daemon
         self._take = take
         self._door = Door()
-        self._servers: Dict[Seat, asyncio.AbstractServer] = {}
-        self._told: Set[str] = set()
+        self._servers: dict[Seat, asyncio.AbstractServer] = {}
+        self._told: set[str] = set()
         self._busy = 0
         self._runs = False
 
@@ -33,7 +33,7 @@ class Listener:
             self._runs = True
             self._daemon.begin(self._listen())
 
-    def _seats(self) -> Set[Seat]:
+    def _seats(self) -> set[Seat]:
         cluster = self._daemon.cluster
         own = cluster.nodes[self._daemon.name].addresses or (None,)
         return {(address, link.port) for link in cluster.cluster_links.values() if link.receive

@@ -5,7 +5,7 @@ event. The receiver recognises the repetitions.
 """
 import asyncio
 import time
-from typing import Dict, Iterator, List, Mapping, Optional
+from typing import Iterator, Mapping, Optional
 
 from sundog.config.model import ClusterLink
 from sundog.core.ledger.ledger import OFFLINE, ONLINE, GroupEntry, Ledger
@@ -36,9 +36,9 @@ class Outbox:
     def __init__(self, daemon: Coordinator, records: Records) -> None:
         self._daemon = daemon
         self.records = records
-        self._wakes: Dict[str, asyncio.Event] = {}              # by link, while its events are being sent
-        self._standby: Dict[str, float] = {}                    # by record: another host sends it until then
-        self._answered: Dict[str, str] = {}                     # by link: the address to try first
+        self._wakes: dict[str, asyncio.Event] = {}              # by link, while its events are being sent
+        self._standby: dict[str, float] = {}                    # by record: another host sends it until then
+        self._answered: dict[str, str] = {}                     # by link: the address to try first
 
     async def add(self, record: Record, at_once: bool) -> None:
         if self.records.like(record) is None:
@@ -47,7 +47,7 @@ class Outbox:
             await self.records.remember(record)
             self.resume()
 
-    def waiting(self, link: str) -> List[Record]:
+    def waiting(self, link: str) -> list[Record]:
         return [one for one in self.records.all() if one.link == link and one.state == WAITING]
 
     def resume(self) -> None:

@@ -6,7 +6,7 @@ import json
 import os
 import time
 from functools import partial
-from typing import Dict, List, NamedTuple, Optional
+from typing import NamedTuple, Optional
 
 from sundog.config.install import write_whole
 from sundog.daemon.linked.wire import WAITING
@@ -36,14 +36,14 @@ class Records:
     def __init__(self, folder: str) -> None:
         self._folder = folder
         self._writing = asyncio.Lock()
-        self._known: Dict[str, Record] = {}
+        self._known: dict[str, Record] = {}
         for name in os.listdir(folder) if os.path.isdir(folder) else ():
             with contextlib.suppress(OSError, ValueError, TypeError), open(os.path.join(folder, name), "rb") as file:
                 record = Record(*json.load(file))
                 if record.key == name:
                     self._known[name] = record
 
-    def all(self) -> List[Record]:
+    def all(self) -> list[Record]:
         return sorted(self._known.values(), key=lambda record: record.time)
 
     def like(self, record: Record) -> Optional[Record]:
@@ -70,7 +70,7 @@ class Records:
         except SundogError:
             self._known[record.key] = record
 
-    def _write(self, record: Record, old: List[str]) -> None:
+    def _write(self, record: Record, old: list[str]) -> None:
         os.makedirs(self._folder, 0o700, exist_ok=True)
         for key in old:
             with contextlib.suppress(FileNotFoundError):

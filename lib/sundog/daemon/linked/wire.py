@@ -8,7 +8,7 @@ import hmac
 import json
 import os
 import re
-from typing import Any, Dict, Mapping, NamedTuple, Tuple
+from typing import Any, Mapping, NamedTuple
 
 from sundog.errors import SundogError
 from sundog.link.key import accepted
@@ -64,7 +64,7 @@ def event_of(line: bytes) -> Event:
     return Event(*(body[key] for key in Event._fields))
 
 
-def _body(line: bytes) -> Dict[str, Any]:
+def _body(line: bytes) -> dict[str, Any]:
     try:
         return dict(json.loads(line.partition(b" ")[2]))
     except (TypeError, RecursionError):
@@ -91,7 +91,7 @@ async def send(address: str, port: int, key: bytes, event: Event) -> Result:
 
 
 async def _exchange(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes,
-                    event: Event) -> Tuple[bytes, bytes]:
+                    event: Event) -> tuple[bytes, bytes]:
     greeted = await asyncio.wait_for(reader.readline(), _CONNECTS_WITHIN_S)
     if not greeted.startswith(_GREETING):
         raise ValueError("what listens there is no cluster link")

@@ -5,7 +5,7 @@ afterwards. While the resource is suspended a hold file keeps SMF from starting 
 A service that may not be restarted is disabled, and its resource counts as ill.
 """
 import asyncio
-from typing import Dict, List, NamedTuple, Optional, Tuple
+from typing import NamedTuple, Optional
 
 from sundog.config.model import Cluster
 from sundog.daemon.coordinator import Coordinator
@@ -40,8 +40,8 @@ class HostServices:
         self._gate = gate
         self._holds = holds
         self._cluster: Optional[Cluster] = None
-        self._services: List[Service] = []
-        self._readings: Dict[Service, Reading] = {}
+        self._services: list[Service] = []
+        self._readings: dict[Service, Reading] = {}
         self._is_reading = False
 
     def follow(self) -> None:
@@ -63,7 +63,7 @@ class HostServices:
             await asyncio.sleep(READ_EACH_S)
         self._is_reading = False
 
-    def _active(self) -> List[Tuple[Service, Track]]:
+    def _active(self) -> list[tuple[Service, Track]]:
         tracks = self._daemon.execution.tracks
         return [(one, tracks[one.group]) for one in self._services
                 if one.group in tracks and tracks[one.group].phase == ACTIVE]

@@ -1,6 +1,5 @@
 """Permits for start methods: the core's answer, once the disks are reserved and failfast holds a deadline."""
 import asyncio
-from typing import Dict
 
 from sundog.core.ledger import effects, events
 from sundog.daemon.coordinator import Coordinator
@@ -17,7 +16,7 @@ class Permits:
         self.restart_gate = RestartGate(daemon)
         self.jumps = 0                  # of the clocks, in this run
         self._asks = 0
-        self._waiting: Dict[int, "asyncio.Future[effects.AnswerPermit]"] = {}
+        self._waiting: dict[int, "asyncio.Future[effects.AnswerPermit]"] = {}
 
     def answered(self, effect: effects.AnswerPermit) -> None:
         self._waiting[effect.ask].set_result(effect)

@@ -7,7 +7,7 @@ A refused resource stays disabled and counts as ill, so the normal recovery take
 Three kinds of start pass uncounted: those that the coordinator has ordered, those of dependents that follow a restart,
 and those that an operator asks for with svcadm.
 """
-from typing import Dict, Mapping, Optional, Tuple
+from typing import Mapping, Optional
 
 from sundog.core.ledger import effects, events, formats
 from sundog.daemon.coordinator import Coordinator
@@ -25,7 +25,7 @@ class RestartGate:
     def __init__(self, daemon: Coordinator) -> None:
         self._daemon = daemon
         self._answer: Optional[effects.AnswerRestart] = None
-        self._asked_in: Dict[Tuple[str, str], str] = {}         # the time of the state change that asked last
+        self._asked_in: dict[tuple[str, str], str] = {}         # the time of the state change that asked last
 
     async def refusal(self, group: str, name: str) -> str:
         """Why this start method is to leave its instance disabled; empty if it may ask for its permit.

@@ -2,7 +2,7 @@
 import asyncio
 import os
 from concurrent.futures import Executor
-from typing import Dict, Optional, Tuple
+from typing import Optional
 
 from sundog.config.install import write_whole
 from sundog.config.model import Cluster
@@ -14,7 +14,7 @@ from sundog.errors import SundogError
 
 _AGAIN_S = 5.0
 
-Limits = Tuple[str, Dict[str, float]]   # the configuration whose instances have them, and factors by group
+Limits = tuple[str, dict[str, float]]   # the configuration whose instances have them, and factors by group
 _PLAIN: Limits = ("", {})
 
 
@@ -63,7 +63,7 @@ class Stretching:
                 await asyncio.sleep(_AGAIN_S)
         self._writing = False
 
-    def _write(self, cluster: Cluster, factors: Dict[str, float]) -> None:
+    def _write(self, cluster: Cluster, factors: dict[str, float]) -> None:
         write_whole(self._sign, b"")
         write_whole(self._factors, "".join(f"{group} {times}\n" for group, times in factors.items()).encode())
         self._host.stretch(cluster, factors)

@@ -1,5 +1,5 @@
 """Carries the suspensions of the ledger to this host's groups, and to its hold files (solaris/holds.py)."""
-from typing import Optional, Set
+from typing import Optional
 
 from sundog.config.model import Cluster, Group
 from sundog.core.ledger import upkeep
@@ -17,7 +17,7 @@ class Suspensions:
         self.holds = Holds(run)
         self._ledger: Optional[Ledger] = None
         self._cluster: Optional[Cluster] = None
-        self._held: Optional[Set[str]] = None           # FMRIs; None before the first `follow`
+        self._held: Optional[set[str]] = None           # FMRIs; None before the first `follow`
 
     def follow(self) -> None:
         """Called before the groups are adopted, and whenever the ledger or the configuration has changed."""
@@ -30,13 +30,13 @@ class Suspensions:
         self._cluster = daemon.node.cluster
         if was_quiet and not ledger.upkeep:
             return
-        held: Set[str] = set()
+        held: set[str] = set()
         for track in daemon.execution.tracks.values():
             track.starts.suspended = self._suspended(ledger, track.group)
             held |= _restarted_by_smf(track.group, track.starts.suspended)
         self._write(held)
 
-    def _suspended(self, ledger: Ledger, group: Group) -> Set[str]:
+    def _suspended(self, ledger: Ledger, group: Group) -> set[str]:
         entry = ledger.groups.get(group.name)
         if entry is None or entry.state not in (ONLINE, STOPPING) \
                 or not entry.is_with(self._daemon.name, self._daemon.boot.boot_id):
@@ -44,7 +44,7 @@ class Suspensions:
         names = {one.name for one in group.resources}
         return names if upkeep.suspended(ledger.upkeep, group.name) else names & upkeep.parts(ledger.upkeep, group.name)
 
-    def _write(self, held: Set[str]) -> None:
+    def _write(self, held: set[str]) -> None:
         """Only what is newly suspended gets its file here: host_services.py lifts a hold for an operator's start."""
         try:
             self.holds.keep_only(held)
@@ -56,7 +56,7 @@ class Suspensions:
         self._held = held
 
 
-def _restarted_by_smf(group: Group, names: Set[str]) -> Set[str]:
+def _restarted_by_smf(group: Group, names: set[str]) -> set[str]:
     """The instances whose processes are those of these resources."""
     return {by_hook(one.type, "stands_for", one.params) or one.instance(group.name)
             for one in group.resources if one.name in names and by_hook(one.type, "can_die", one.params)}

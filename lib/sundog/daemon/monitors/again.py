@@ -1,5 +1,5 @@
 """SMF starts again by itself what has died in an online group: whose verdicts are old then, and the journal's line."""
-from typing import Any, Callable, Dict, Set, Tuple
+from typing import Any, Callable
 
 from sundog.config.model import Group
 from sundog.daemon.groups.findings import needing
@@ -8,7 +8,7 @@ from sundog.incident.facts import finding_fields
 SAID_EACH_S = 600.0
 
 
-def concerned(group: Group, resource: str) -> Set[str]:
+def concerned(group: Group, resource: str) -> set[str]:
     """The resource, what SMF stops and starts with it, and their monitors."""
     resources = needing(group, resource)
     return resources | {name for one in group.monitors if one.resource in resources
@@ -21,8 +21,8 @@ class StartsAgain:
     def __init__(self, clock: Callable[[], float], tell: Callable[..., Any]) -> None:
         self._clock = clock
         self._tell = tell
-        self._said: Dict[Tuple[str, str], Tuple[float, int]] = {}       # when last, and the starts since
-        self._follow: Dict[str, Tuple[int, Set[str]]] = {}              # by group: its run, and what starts in turn
+        self._said: dict[tuple[str, str], tuple[float, int]] = {}       # when last, and the starts since
+        self._follow: dict[str, tuple[int, set[str]]] = {}              # by group: its run, and what starts in turn
 
     def begins(self, group: Group, run: int, resource: str) -> None:
         """What only follows a resource that it needs has not died itself, and gets no line."""

@@ -1,5 +1,5 @@
 """How long a group's monitors took to get their first good answer after its start, for its timeline."""
-from typing import Any, Callable, Dict, Optional, Tuple
+from typing import Any, Callable, Optional
 
 from sundog.config.model import Group
 
@@ -11,7 +11,7 @@ class FirstAnswers:
         self._node = node
         self._clock = clock
         self._tell = tell
-        self._awaited: Dict[str, Tuple[float, Dict[str, Optional[float]]]] = {}
+        self._awaited: dict[str, tuple[float, dict[str, Optional[float]]]] = {}
 
     def online(self, group: Group) -> None:
         """A member of `any` may never answer, so its combination counts."""

@@ -3,7 +3,7 @@
 monitord reports a result only when it changes, so an unchanged "good" proves nothing. It therefore sends a sign of life
 every few seconds, with the checks that it has completed since the last one.
 """
-from typing import Any, Callable, Dict, Iterable, Optional
+from typing import Any, Callable, Iterable, Optional
 
 from sundog.daemon.monitors.verdicts import OFF, UNKNOWN
 
@@ -17,7 +17,7 @@ class Liveness:
         self.is_connected = False
         self._heard_at: Optional[float] = None
         self._sends_signs = False                       # an earlier version does not
-        self._checked_at: Dict[str, float] = {}         # by GROUP.NAME
+        self._checked_at: dict[str, float] = {}         # by GROUP.NAME
 
     def connected(self, is_connected: bool) -> None:
         self.is_connected = is_connected
@@ -45,7 +45,7 @@ class Liveness:
     def is_hung(self) -> bool:
         return self.is_connected and (self.age_s or 0.0) > SILENT_AFTER_S
 
-    def dated(self, group: str, name: str, row: Dict[str, Any]) -> Dict[str, Any]:
+    def dated(self, group: str, name: str, row: dict[str, Any]) -> dict[str, Any]:
         """Add the age of the result to a row of the status. The results of a hung monitord become unknown."""
         if not self._sends_signs or row["state"] == OFF:
             return row

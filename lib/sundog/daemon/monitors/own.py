@@ -3,7 +3,7 @@
 A bad one is reported. Its `recovery.script` is run up to `restarts` times, and then a single host may be reset.
 """
 import asyncio
-from typing import Any, Callable, Coroutine, Dict, Iterable, List, Mapping, Optional, Set, Tuple
+from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional
 
 from sundog.config.model import Monitor
 from sundog.core.cause import legacy
@@ -33,12 +33,12 @@ class OwnMonitors:
         self._tell = tell
         self._begin = begin
         self._condemn = condemn
-        self.monitors: Tuple[Monitor, ...] = ()
-        self._found: Dict[str, Tuple[Found, float]] = {}
-        self._reported: Set[str] = set()
-        self._recovering: Set[str] = set()
-        self._was_good: Set[str] = set()
-        self._scripts: Dict[str, List[float]] = {}
+        self.monitors: tuple[Monitor, ...] = ()
+        self._found: dict[str, tuple[Found, float]] = {}
+        self._reported: set[str] = set()
+        self._recovering: set[str] = set()
+        self._was_good: set[str] = set()
+        self._scripts: dict[str, list[float]] = {}
 
     def recall(self, journal: Iterable[Mapping[str, Any]]) -> None:
         """What an earlier coordinator has reported bad still needs its "good again"."""
@@ -46,7 +46,7 @@ class OwnMonitors:
                 if one.get("code") in ("HOST-MONITOR-BAD", "HOST-MONITOR-GOOD")}
         self._reported = {name for name, code in last.items() if code == "HOST-MONITOR-BAD"}
 
-    def configure(self, monitors: Tuple[Monitor, ...]) -> None:
+    def configure(self, monitors: tuple[Monitor, ...]) -> None:
         asked = {(one.name, one.type, one.params, one.zone) for one in self.monitors}
         same = {one.name for one in monitors if (one.name, one.type, one.params, one.zone) in asked}
         self.monitors = monitors
@@ -56,7 +56,7 @@ class OwnMonitors:
         self.judge()
 
     @property
-    def bad(self) -> Tuple[str, ...]:
+    def bad(self) -> tuple[str, ...]:
         """Those that were reported bad and not good since: one that has no verdict yet is not good again."""
         return tuple(sorted(self._reported))
 
@@ -108,7 +108,7 @@ class OwnMonitors:
     def _report(self, code: str, severity: str, monitor: str, detail: str) -> None:
         self._tell(code, severity, f"monitor {monitor}: {detail}", fields=finding_fields(detail, monitor=monitor))
 
-    def _bad(self) -> Dict[str, Monitor]:
+    def _bad(self) -> dict[str, Monitor]:
         return {one.name: one for one in verdicts.acting(self.monitors, self._entries(), HOST)
                 if one.name in self._found and self._found[one.name][0].state == BAD}
 

@@ -1,5 +1,5 @@
 """A monitor as sundog-monitord is told of it, its verdict, and which verdicts count. Pure."""
-from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, Callable, Mapping, NamedTuple, Optional, Sequence
 
 from sundog.config.model import Monitor
 from sundog.core.ledger import upkeep
@@ -13,7 +13,7 @@ UNKNOWN = "unknown"
 OFF = "off"
 WAITING = "waiting"
 
-Plain = Dict[str, Any]
+Plain = dict[str, Any]
 
 
 class Found(NamedTuple):
@@ -51,20 +51,20 @@ def specs(monitors: Sequence[Monitor]) -> Plain:
     return {one.name: spec(one) for one in monitors if not one.members}
 
 
-def redefined(before: Sequence[Monitor], after: Sequence[Monitor]) -> List[str]:
+def redefined(before: Sequence[Monitor], after: Sequence[Monitor]) -> list[str]:
     """The monitors that ask another question now, so that their last verdict says nothing."""
     asked = {one.name: (one.type, one.params, one.zone) for one in before}
     return [one.name for one in after if asked.get(one.name) != (one.type, one.params, one.zone)]
 
 
-def acting(monitors: Sequence[Monitor], entries: upkeep.Entries, group: str) -> List[Monitor]:
+def acting(monitors: Sequence[Monitor], entries: upkeep.Entries, group: str) -> list[Monitor]:
     """Those whose verdict leads to recovery: not members of `any` or `all`, and not frozen."""
     idle = {name for one in monitors for name in one.members} | upkeep.parts(entries, group)
     return [one for one in monitors if one.name not in idle]
 
 
 def combinations(monitors: Sequence[Monitor], entries: upkeep.Entries, group: str,
-                 verdict: Callable[[str], Optional[Found]]) -> Dict[str, Found]:
+                 verdict: Callable[[str], Optional[Found]]) -> dict[str, Found]:
     """The verdict of each `any` and `all`. A frozen member is never bad."""
     frozen = upkeep.parts(entries, group)
 

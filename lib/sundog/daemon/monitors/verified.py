@@ -7,7 +7,7 @@ limited. A node that lacks a key reports a missing share as unknown, and never r
 import asyncio
 import contextlib
 from functools import partial
-from typing import Any, Callable, Coroutine, Dict, Iterable, List, Set
+from typing import Any, Callable, Coroutine, Iterable
 
 from sundog.config.install import write_whole
 from sundog.config.model import Cluster
@@ -32,10 +32,10 @@ class VerifiedQuestions:
         self._changed = changed
         self.keys = read_verified(path)
         self._saved = set(self.keys)
-        self._configured: Set[str] = set()
-        self._shared: Set[str] = set()              # configured, and valid on every node
-        self._seen_here: Set[str] = set()           # good on this node since the coordinator started
-        self._confirmed: Dict[str, Set[str]] = {}   # by node: the keys of its last answer
+        self._configured: set[str] = set()
+        self._shared: set[str] = set()              # configured, and valid on every node
+        self._seen_here: set[str] = set()           # good on this node since the coordinator started
+        self._confirmed: dict[str, set[str]] = {}   # by node: the keys of its last answer
         self._wakeup = asyncio.Event()
         self._is_syncing = False
 
@@ -59,18 +59,18 @@ class VerifiedQuestions:
             self._add({key})
             self._sync_soon()
 
-    def exchange(self, keys: Iterable[str]) -> List[str]:
+    def exchange(self, keys: Iterable[str]) -> list[str]:
         """Take another node's keys, and return those of this node."""
         self._add(self._shared.intersection(keys))
         return sorted(self.keys & self._shared)
 
-    def _add(self, keys: Set[str]) -> None:
+    def _add(self, keys: set[str]) -> None:
         if not keys <= self.keys:
             self.keys |= keys
             self._changed()
             self._sync_soon()
 
-    def _due_nodes(self) -> List[str]:
+    def _due_nodes(self) -> list[str]:
         to_send = self._seen_here & self._shared
         has_unverified = not self._shared <= self.keys
         return [node for node in self._peers.others()

@@ -5,7 +5,7 @@ The coordinator works without it, and says so. Instants are seconds of the loop'
 import asyncio
 import contextlib
 from functools import partial
-from typing import Any, Callable, Dict, Iterable, Iterator, List, Mapping, NamedTuple, Optional, Set, Tuple
+from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Optional
 
 from sundog.config import time_limits
 from sundog.config.model import Cluster, Group, Monitor, Resource
@@ -51,7 +51,7 @@ _RECONSIDER_S = 1.0
 #: A failed health check waits at most this long for svcs to tell whether a method runs.
 SVCS_GRACE_S = 2.0
 
-Plain = Dict[str, Any]
+Plain = dict[str, Any]
 
 
 class Online(NamedTuple):
@@ -87,26 +87,26 @@ class Watched:
         self._ledger = ledger
         self._happen = happen
         self._tell = tell
-        self._online: Dict[str, Online] = {}
+        self._online: dict[str, Online] = {}
         self._runs = 0
         self.liveness = Liveness(loop.time)
         self._first_answers = FirstAnswers(node, loop.time, tell)
         self._starts_again = StartsAgain(loop.time, tell)
-        self._found: Dict[Tuple[str, str], Tuple[int, Found, float]] = {}       # under which run, and since when
-        self._ill: Dict[Tuple[str, str], Ill] = {}
-        self.good_at: Dict[Tuple[str, str], float] = {}         # when each check was last good, as far as reported
-        self._warned: Dict[Tuple[str, str], str] = {}
-        self._monitors: List[asyncio.Event] = []
+        self._found: dict[tuple[str, str], tuple[int, Found, float]] = {}       # under which run, and since when
+        self._ill: dict[tuple[str, str], Ill] = {}
+        self.good_at: dict[tuple[str, str], float] = {}         # when each check was last good, as far as reported
+        self._warned: dict[tuple[str, str], str] = {}
+        self._monitors: list[asyncio.Event] = []
         self._missed: Optional[asyncio.TimerHandle] = None
         self._is_missed = False
         self._deferred: Optional[asyncio.TimerHandle] = None    # judges the deferred failures again
         self._changed_at = loop.time()                          # when the last monitor came or went
-        self.timings: Mapping[str, Tuple[float, float]] = {}    # GROUP.MONITOR -> its last and its slowest answer
+        self.timings: Mapping[str, tuple[float, float]] = {}    # GROUP.MONITOR -> its last and its slowest answer
         self._upkeep: upkeep.Entries = {}
         self._own: Optional[OwnMonitors] = None
         self.verified: Optional[VerifiedQuestions] = None
         self._tasks = Tasks(loop, "the recovery for a monitor")
-        self._comparisons: Dict[Tuple[str, str], "asyncio.Task[None]"] = {}
+        self._comparisons: dict[tuple[str, str], "asyncio.Task[None]"] = {}
 
     def attach(self, cluster: Cluster, try_on: compare.Try, condemn: Callable[[], None],
                journal: Iterable[Mapping[str, Any]] = ()) -> None:
@@ -232,7 +232,7 @@ class Watched:
         verified = {"verified": sorted(self.verified.keys)} if self.verified and self.verified.keys else {}
         return {"node": self._node, "groups": stretched(groups, self._ledger().stretches), **verified}
 
-    def _specs(self, group: str, monitors: Tuple[Monitor, ...]) -> Plain:
+    def _specs(self, group: str, monitors: tuple[Monitor, ...]) -> Plain:
         specs = verdicts.specs(monitors)
         for one in monitors if self.verified is not None else ():
             if one.name in specs:
@@ -410,12 +410,12 @@ class Watched:
             for resource in online.group.resources:
                 self._judge(online, resource.name, "")
 
-    def _of(self, online: Online, resource: str) -> Tuple[Optional[Found], float]:
+    def _of(self, online: Online, resource: str) -> tuple[Optional[Found], float]:
         """What was found last of a group's resource since it is online, and since when its state is that."""
         run, found, since = self._found.get((online.group.name, resource), (0, None, 0.0))
         return (found, since) if run == online.run else (None, 0.0)
 
-    def _warn(self, key: Tuple[str, str], found: Found) -> None:
+    def _warn(self, key: tuple[str, str], found: Found) -> None:
         kind = found.kind_of_warning
         if kind and kind != self._warned.get(key):
             self._tell("RESOURCE-WARNING", "warning", f"{key[1]}: {found.warning}", group=key[0],
@@ -445,7 +445,7 @@ class Watched:
         return self.liveness.dated(group.name, name, found.row(self._loop.time() - since))
 
     @property
-    def bad_of_host(self) -> Tuple[str, ...]:
+    def bad_of_host(self) -> tuple[str, ...]:
         """The names of the host's own monitors that are bad."""
         return () if self._own is None else self._own.bad
 
@@ -455,7 +455,7 @@ class Watched:
         return {name: self.liveness.dated(HOST, name, row) for name, row in rows.items()}
 
 
-def looked_at(group: Group) -> Set[str]:
+def looked_at(group: Group) -> set[str]:
     """Its resources whose watch is on, and its monitors, which have other names."""
     return {one.name for one in group.resources if one.watch.on} | {one.name for one in group.monitors}
 

@@ -6,7 +6,7 @@ import asyncio
 import json
 import os
 from importlib import import_module
-from typing import Any, Awaitable, Callable, ContextManager, Coroutine, Dict, Optional, Protocol
+from typing import Any, Awaitable, Callable, ContextManager, Coroutine, Optional, Protocol
 
 from sundog.control.client import LONGEST_COMMENT
 from sundog.control.operations import BadRequest
@@ -19,7 +19,7 @@ from sundog.text import clean
 
 LONGEST_NOTE = 1000
 
-Answer = Dict[str, Any]
+Answer = dict[str, Any]
 Handler = Callable[..., Awaitable[Optional[Answer]]]
 
 
@@ -55,7 +55,7 @@ class Call:
         self.caller = Caller(str(uid), Rights())
         self.request: Any = None        # the present one, as it came; `name` and `words` are as they were understood
         self.name = ""
-        self.words: Dict[str, Any] = {}
+        self.words: dict[str, Any] = {}
 
     def asked(self, by: str, what: str, group: str = "") -> None:
         """Write into the journal who asks for what."""
@@ -94,9 +94,9 @@ class Call:
         return answer
 
 
-def handlers() -> Dict[str, Handler]:
+def handlers() -> dict[str, Handler]:
     """Those of all files in this folder."""
-    found: Dict[str, Handler] = {}
+    found: dict[str, Handler] = {}
     for file in sorted(os.listdir(os.path.dirname(__file__))):
         if file.endswith(".py") and file[0].isalpha():
             found.update(getattr(import_module(f"{__name__}.{file[:-3]}"), "HANDLERS", {}))

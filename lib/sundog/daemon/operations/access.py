@@ -1,6 +1,5 @@
 """Operations that tell and change users' rights."""
 import pwd
-from typing import List, Tuple
 
 from sundog.control.operations import MANAGE, BadRequest
 from sundog.control.rights import AUTHORISATIONS
@@ -19,7 +18,7 @@ async def rights(call: Call) -> Answer:
     return {"ok": True, "user": call.caller.user, "rights": call.caller.rights.plain()}
 
 
-async def allow(call: Call, user: str, groups: List[str], rights: List[str], remove: bool, here: bool,
+async def allow(call: Call, user: str, groups: list[str], rights: list[str], remove: bool, here: bool,
                 by: str) -> Answer:
     daemon = call.daemon
     if not rbac.is_user_name(user):
@@ -43,7 +42,7 @@ async def allow(call: Call, user: str, groups: List[str], rights: List[str], rem
     return {"ok": True, "user": user, "hosts": dict(sorted(hosts.items())), "changed": changed}
 
 
-async def _here(call: Call, user: str, names: List[str], remove: bool) -> Tuple[Answer, bool]:
+async def _here(call: Call, user: str, names: list[str], remove: bool) -> tuple[Answer, bool]:
     """The user's rights on this host afterwards, and whether the authorisations were changed."""
     def change() -> bool:
         try:

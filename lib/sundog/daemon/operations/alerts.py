@@ -3,7 +3,6 @@ import asyncio
 import json
 import os
 from functools import partial
-from typing import List
 
 from sundog.alertd import queue, receipts
 from sundog.alertd.duty import STALE_S
@@ -71,7 +70,7 @@ async def alert_test(call: Call, alert: str, by: str) -> Answer:
         wanted=alert, folder=os.path.dirname(daemon.journal.path), control=daemon.control.path)}
 
 
-async def alert_receipts(call: Call, nodes: List[str], keys: List[str]) -> Answer:
+async def alert_receipts(call: Call, nodes: list[str], keys: list[str]) -> Answer:
     daemon = call.daemon
     if not nodes:
         own = await in_thread(daemon.loop, partial(receipts.read, _place(call)))

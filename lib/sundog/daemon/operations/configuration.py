@@ -1,6 +1,6 @@
 """Operations on the cluster's configuration: export, diff, apply, rollback."""
 from functools import partial
-from typing import Dict, Optional
+from typing import Optional
 
 from sundog.config.diff import diff
 from sundog.daemon.changes import checks, impact, past
@@ -23,17 +23,17 @@ async def layout(call: Call, version: int) -> Answer:
     return {"ok": True, "causes": await daemon.settlement.outcome(version), "run": str(daemon.boot.incarnation)}
 
 
-async def layout_report(call: Call, node: str, run: str, causes: Dict[str, str]) -> Answer:
+async def layout_report(call: Call, node: str, run: str, causes: dict[str, str]) -> Answer:
     call.daemon.layouts.received(node, run, causes)
     call.daemon.control.changed()
     return {"ok": True}
 
 
-async def check_here(call: Call, source: str, files: Dict[str, str]) -> Answer:
+async def check_here(call: Call, source: str, files: dict[str, str]) -> Answer:
     return {"ok": True, "check": await checks.on_this_host(call.daemon, source, files)}
 
 
-async def foretell(call: Call, source: str, files: Dict[str, str], version: int, base_version: Optional[int],
+async def foretell(call: Call, source: str, files: dict[str, str], version: int, base_version: Optional[int],
                    check: bool) -> Answer:
     daemon = call.daemon
     settlement = call.daemon.settlement
@@ -69,7 +69,7 @@ async def foretell(call: Call, source: str, files: Dict[str, str], version: int,
         "refusal": refusal or checks.refusal(hosts) or None, "hosts": hosts}}
 
 
-async def apply(call: Call, source: str, files: Dict[str, str], base_version: Optional[int], stop: bool, check: bool,
+async def apply(call: Call, source: str, files: dict[str, str], base_version: Optional[int], stop: bool, check: bool,
                 by: str, comment: str, rollback: bool, what: str = "apply a configuration") -> Answer:
     origin = call.origin(by, comment)
     if source != call.control.applied_again:
@@ -91,7 +91,7 @@ async def rollback(call: Call, version: int, base_version: Optional[int], stop: 
     return {**answer, "restored": kept["version"]}
 
 
-async def _apply(daemon: Daemon, source: str, files: Dict[str, str], base: Optional[int], stop: bool,
+async def _apply(daemon: Daemon, source: str, files: dict[str, str], base: Optional[int], stop: bool,
                  check: bool, origin: Origin, undoes: bool) -> Answer:
     settlement = daemon.settlement
     if base is None and daemon.node.ledger.config_version:

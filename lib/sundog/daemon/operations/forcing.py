@@ -5,7 +5,7 @@ Only the last step changes anything: this node stores the forced ledger. The oth
 import base64
 import math
 import time
-from typing import Dict, List, Optional, Sequence
+from typing import Optional, Sequence
 
 from sundog.core.lead import forcing
 from sundog.core.lead.forcing import Objection, Survivor
@@ -27,7 +27,7 @@ async def survivor(call: Call) -> Answer:
     return {"ok": True, "survivor": base64.b64encode(packed).decode()}
 
 
-async def force(call: Call, dry_run: bool, lost: Optional[List[str]], by: str) -> Answer:
+async def force(call: Call, dry_run: bool, lost: Optional[list[str]], by: str) -> Answer:
     daemon = call.daemon
     others = [] if daemon.node.leader is not None else await call.unless_gone(_other_survivors(daemon))
     # Nothing is awaited from here on, so this node's report still holds when the ledger is stored.
@@ -53,7 +53,7 @@ async def force(call: Call, dry_run: bool, lost: Optional[List[str]], by: str) -
     return {"ok": True, "force": plan, "changed": not dry_run}
 
 
-async def _other_survivors(daemon: Daemon) -> List[Survivor]:
+async def _other_survivors(daemon: Daemon) -> list[Survivor]:
     """Those that answer are asked twice: their first answers grow old while the lost nodes time out."""
     first = await daemon.peers.ask_all(_REPORT)
     present = [node for node, answer in first.items() if answer.get("older") or not answer.get("unreachable")]
@@ -111,7 +111,7 @@ def _plan(daemon: Daemon, survivors: Sequence[Survivor], ledger: Ledger, lost: S
         "wait_s": ledger.wait_s(daemon.cluster.timing), "groups": _groups(daemon, ledger, lost)}
 
 
-def _groups(daemon: Daemon, ledger: Ledger, lost: Sequence[str]) -> Dict[str, Answer]:
+def _groups(daemon: Daemon, ledger: Ledger, lost: Sequence[str]) -> dict[str, Answer]:
     """Where each group was, and what becomes of it."""
     groups = {}
     for name, group in daemon.cluster.groups.items():

@@ -1,6 +1,5 @@
 """Operations that look ahead and change nothing: preview, preflight, rehearse."""
 import asyncio
-from typing import List
 
 from sundog.config.model import Group
 from sundog.control.operations import BadRequest
@@ -19,11 +18,11 @@ async def foretell(call: Call, group: str, request: str, node: str) -> Answer:
     return {"ok": True, "preview": {**found, "others": others}}
 
 
-async def obstacles(call: Call, group: str, resources: List[str]) -> Answer:
+async def obstacles(call: Call, group: str, resources: list[str]) -> Answer:
     return {"ok": True, "obstacles": await preview.obstacles(call.daemon, _group(call, group), resources)}
 
 
-async def dry_start(call: Call, groups: List[str], node: str, here: bool) -> Answer:
+async def dry_start(call: Call, groups: list[str], node: str, here: bool) -> Answer:
     daemon = call.daemon
     cluster = call.daemon.settlement.cluster
     names = list(dict.fromkeys(groups or cluster.groups))

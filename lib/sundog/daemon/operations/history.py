@@ -4,7 +4,7 @@ import os
 import time
 from dataclasses import asdict, replace
 from datetime import datetime
-from typing import Dict, List, Mapping
+from typing import Mapping
 
 from sundog.control.operations import BadRequest
 from sundog.daemon.journal import Entry
@@ -25,7 +25,7 @@ _QUERIES = "sundog.incident.queries"
 
 
 async def journal(call: Call, lines: int, group: str, groups: str, nodes: str, codes: str, hosts: str, severity: str,
-                  since: str, until: str, text: str, after: Dict[str, str], cursors: Dict[str, str], clock: float,
+                  since: str, until: str, text: str, after: dict[str, str], cursors: dict[str, str], clock: float,
                   advice: bool, here: bool) -> Answer:
     _bounded("lines", lines, 0, MOST_LINES)
     severity = "" if severity == entries.SEVERITIES[0] else severity
@@ -49,7 +49,7 @@ async def incidents(call: Call, lines: int, id: str, group: str, planned: bool) 
                                                           wanted=id, group=group, planned=planned)}
 
 
-async def history_records(call: Call, buckets: List[str], start: int, digest: str) -> Answer:
+async def history_records(call: Call, buckets: list[str], start: int, digest: str) -> Answer:
     return {"ok": True, **await call.daemon.history.records(buckets, max(start, 0), digest)}
 
 
@@ -90,7 +90,7 @@ async def timeline(call: Call, group: str, moves: int, here: bool) -> Answer:
             "skipped": found["skipped"]}
 
 
-def with_missed(own: List[Answer], theirs: List[Answer]) -> List[Answer]:
+def with_missed(own: list[Answer], theirs: list[Answer]) -> list[Answer]:
     """Moves by time. Hosts see one move begin at different times, so it is known by its target and last decision."""
     def decided(move: Answer) -> float:
         return float(move["begin"] + max(one["at_s"] for one in move["phases"] if one["kind"] != "first answer"))
@@ -101,7 +101,7 @@ def with_missed(own: List[Answer], theirs: List[Answer]) -> List[Answer]:
     return sorted([*own, *missed], key=lambda move: move["begin"])
 
 
-async def _gathered(call: Call, lines: int, choice: Choice, after: Dict[str, str], here: bool,
+async def _gathered(call: Call, lines: int, choice: Choice, after: dict[str, str], here: bool,
                     cursors: Mapping[str, str] = {}) -> Answer:
     peers = call.daemon.peers
     others, up = ([], []) if here else (peers.others(), peers.up())
@@ -113,7 +113,7 @@ async def _gathered(call: Call, lines: int, choice: Choice, after: Dict[str, str
     return own if here else entries.of_cluster({peers.name: own, **members, **absent}, lines, each)
 
 
-async def _own(call: Call, lines: int, choice: Choice, after: Dict[str, str], cursors: Mapping[str, str]) -> Answer:
+async def _own(call: Call, lines: int, choice: Choice, after: dict[str, str], cursors: Mapping[str, str]) -> Answer:
     """This host's entries, and the last words of others. The files are read only if memory does not reach back."""
     daemon = call.daemon
     journal = call.daemon.journal
@@ -128,7 +128,7 @@ async def _own(call: Call, lines: int, choice: Choice, after: Dict[str, str], cu
     else:
         recent = [entry for entry in recent if entry["time"] >= after.get(daemon.name, "")]
         kept = [entry for entry in kept if entry["time"] >= after.get(entry["host"], "")]
-    found: List[entries.Entry] = []
+    found: list[entries.Entry] = []
     if not choice.hosts or daemon.name in choice.hosts:
         own = replace(choice, hosts=())
         found = own.last(recent, lines)
@@ -146,12 +146,12 @@ async def _own(call: Call, lines: int, choice: Choice, after: Dict[str, str], cu
             "cursors": {daemon.name: cursor}}
 
 
-def _begins_before(recent: List[Entry], since: str) -> bool:
+def _begins_before(recent: list[Entry], since: str) -> bool:
     """Is nothing older than these entries wanted? Before them the clock may have been a day ahead."""
     return bool(recent) and clocks.seconds(recent[0]["time"]) + clocks.LARGEST_STEP_S < clocks.seconds(since)
 
 
-def _names(text: str) -> List[str]:
+def _names(text: str) -> list[str]:
     if text.count(",") >= MOST_NAMES:
         raise BadRequest(f"a filter has more than {MOST_NAMES} names")
     return [name.strip() for name in text.split(",") if name.strip()]

@@ -1,7 +1,7 @@
 """Operations that show the cluster and change nothing."""
 import json
 from contextlib import nullcontext
-from typing import Any, Dict, Optional
+from typing import Any, Optional
 
 from sundog.daemon.backlog import Backlog
 from sundog.daemon.operations import Answer, Call
@@ -77,7 +77,7 @@ def _ageless(told: Any) -> Any:
     return {key: _ageless(value) for key, value in told.items() if key not in ("since_s", "for_s", "age_s")}
 
 
-def _without(age: str, rows: Dict[str, Answer]) -> Dict[str, Answer]:
+def _without(age: str, rows: dict[str, Answer]) -> dict[str, Answer]:
     return {name: {key: value for key, value in row.items() if key != age} for name, row in rows.items()}
 
 

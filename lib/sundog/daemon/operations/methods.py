@@ -1,6 +1,5 @@
 """Operations of SMF methods and of the monitor."""
 import asyncio
-from typing import Dict
 
 from sundog.daemon.monitors.verdicts import Found
 from sundog.daemon.operations import Answer, Call
@@ -18,7 +17,7 @@ async def dependents(call: Call, fmri: str, group: str) -> Answer:
 
 
 async def outcome(call: Call, fmri: str, group: str, method: str, ok: bool, error: str, remedy: str,
-                  refused: bool, known: Dict[str, str]) -> Answer:
+                  refused: bool, known: dict[str, str]) -> Answer:
     if known:
         call.daemon.identified(group, known)
     if ok and method == "start":
@@ -38,7 +37,7 @@ async def watched(call: Call) -> None:
 
 
 async def found(call: Call, group: str, epoch: int, resource: str, state: str, said: str, cure: str,
-                warning: str, known: Dict[str, str], question: str, unverified: bool, failing_s: float) -> Answer:
+                warning: str, known: dict[str, str], question: str, unverified: bool, failing_s: float) -> Answer:
     call.daemon.watched.good_at[group, resource] = call.control.loop.time() - max(failing_s, 0)
     call.daemon.watched.found(group, epoch, resource, Found(state, said, cure, warning, known, question, unverified))
     return {"ok": True}

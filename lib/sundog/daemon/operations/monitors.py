@@ -4,7 +4,7 @@ import math
 import os
 import time
 from dataclasses import replace
-from typing import Any, Awaitable, Dict, Iterable, List, Sequence, Tuple
+from typing import Any, Awaitable, Iterable, Sequence
 
 from sundog.config.fields import quoted
 from sundog.config.model import Monitor
@@ -46,7 +46,7 @@ def _bounded(name: str, value: float, least: float, most: float) -> None:
 
 
 async def _gathered(call: Call, own: Awaitable[Answer], nodes: Iterable[str], wait_s: float,
-                    **request: Any) -> Tuple[Dict[str, Answer], Dict[str, str]]:
+                    **request: Any) -> tuple[dict[str, Answer], dict[str, str]]:
     """This host's answer and those of `nodes`, by host; and why some gave none."""
     daemon = call.daemon
     others = [one for one in nodes if one != daemon.name]
@@ -93,7 +93,7 @@ async def monitors(call: Call, group: str, here: bool) -> Answer:
     return {"ok": True, "monitors": list(rows.values()), "unreached": unreached}
 
 
-def _stored(call: Call, group: str, monitor: Monitor, since_s: int) -> Dict[str, Any]:
+def _stored(call: Call, group: str, monitor: Monitor, since_s: int) -> dict[str, Any]:
     """Where its answers are, as monitord/query.py takes it."""
     _bounded("since_s", since_s, 1, YEAR_S)
     if monitor.members:
@@ -103,7 +103,7 @@ def _stored(call: Call, group: str, monitor: Monitor, since_s: int) -> Dict[str,
             "name": f"{group}.{monitor.name}", "since_s": since_s}
 
 
-def _hosts(call: Call, group: str) -> Tuple[str, ...]:
+def _hosts(call: Call, group: str) -> tuple[str, ...]:
     cluster = call.daemon.settlement.cluster
     return tuple(cluster.groups[group].nodes if group else cluster.nodes)
 
@@ -186,7 +186,7 @@ async def freeze(call: Call, request: str, group: str, name: str, reason: str, f
     return answer
 
 
-async def timings(call: Call, took: Dict[str, str]) -> Answer:
+async def timings(call: Call, took: dict[str, str]) -> Answer:
     try:
         pairs = {name: text.split() for name, text in took.items()}
         call.daemon.watched.timings = {name: (float(last), float(slowest)) for name, (last, slowest) in pairs.items()}
@@ -195,7 +195,7 @@ async def timings(call: Call, took: Dict[str, str]) -> Answer:
     return {"ok": True}
 
 
-async def verified_monitors(call: Call, keys: List[str]) -> Answer:
+async def verified_monitors(call: Call, keys: list[str]) -> Answer:
     verified = call.daemon.watched.verified
     return {"ok": True, "keys": verified.exchange(keys) if verified is not None else []}
 

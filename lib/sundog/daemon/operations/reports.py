@@ -1,10 +1,9 @@
 """Operations that bring evidence for the health model: from monitord, and from other nodes."""
-from typing import List
 
 from sundog.daemon.operations import Answer, Call
 
 
-async def monitor_alive(call: Call, checked: List[str]) -> Answer:
+async def monitor_alive(call: Call, checked: list[str]) -> Answer:
     call.daemon.watched.liveness.alive(checked)
     return {"ok": True}
 

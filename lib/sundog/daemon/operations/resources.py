@@ -1,7 +1,7 @@
 """Operations on single resources: their states as their owners see them, and a restart that an operator asks for."""
 import asyncio
 from dataclasses import replace
-from typing import List, Optional
+from typing import Optional
 
 from sundog.config.fields import quoted
 from sundog.config.model import Group
@@ -33,7 +33,7 @@ async def resources(call: Call, group: str) -> Answer:
     answers = await daemon.peers.ask_all({"op": "status"}, nodes=others.intersection(daemon.peers.up()))
     reported = {node: answer["status"]["groups"] for node, answer in answers.items() if answer.get("ok")}
     unreached = {node: answers.get(node, {}).get("error", "it is down") for node in sorted(others - set(reported))}
-    rows: List[Answer] = []
+    rows: list[Answer] = []
     for one in groups:
         owner = owners.get(one.name)
         seen = reported.get(owner, {}).get(one.name, {}) if owner and owner in others else local[one.name]
@@ -41,7 +41,7 @@ async def resources(call: Call, group: str) -> Answer:
     return {"ok": True, "resources": rows, "unreached": unreached}
 
 
-def _rows(daemon: Daemon, group: Group, owner: Optional[str], seen: Answer) -> List[Answer]:
+def _rows(daemon: Daemon, group: Group, owner: Optional[str], seen: Answer) -> list[Answer]:
     """`seen` is the group in its owner's status, and empty if the owner did not answer."""
     entries = daemon.node.ledger.upkeep
     rows = []

@@ -1,7 +1,7 @@
 """Operations on secrets. A value is in no answer and no journal entry."""
 import json
 import time
-from typing import Any, Dict, Optional, Tuple
+from typing import Any, Optional
 
 from sundog.control.operations import BadRequest
 from sundog.daemon.operations import Answer, Call, one_line
@@ -12,7 +12,7 @@ from sundog.secret.store import MISSING, REMOVED, Version, parse_updates, parse_
 OUTDATED = "outdated"
 UNKNOWN = "unknown"
 
-States = Dict[str, Tuple[Version, str]]
+States = dict[str, tuple[Version, str]]
 
 
 async def set_secret(call: Call, name: str, value: str, dry_run: bool, by: str) -> Answer:
@@ -45,7 +45,7 @@ async def _change(call: Call, name: str, value: Optional[str], force: bool, dry_
             "changed": changed}
 
 
-async def _states_of_all(call: Call) -> Tuple[Dict[str, States], Dict[str, str]]:
+async def _states_of_all(call: Call) -> tuple[dict[str, States], dict[str, str]]:
     """The secrets of each node that answers, and why the others do not."""
     daemon = call.daemon
     states = {daemon.name: await daemon.secrets.call(daemon.secrets.store.states)}

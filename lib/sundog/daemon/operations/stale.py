@@ -1,7 +1,7 @@
 """Operations behind `sundog group online --accept-loss`: find the stale devices, and record the operator's consent."""
 import asyncio
 from functools import partial
-from typing import Any, Callable, Dict, List, Mapping, Tuple
+from typing import Any, Callable, Mapping
 
 from sundog.config.model import Group
 from sundog.core.group import mirrors, staleness
@@ -19,7 +19,7 @@ from sundog.solaris.run import Run
 _SETTLED_WITHIN_S = 10.0
 _POLL_S = 0.05
 
-Finding = Dict[str, Any]
+Finding = dict[str, Any]
 
 
 async def stale_devices(call: Call, group: str) -> Answer:
@@ -66,7 +66,7 @@ async def accept_loss(call: Call, group: str, node: str, dry_run: bool, by: str)
             "stale": [{key: value for key, value in one.items() if key != "tags"} for one in stale]}
 
 
-async def _ask_nodes(call: Call, group: str, nodes: Tuple[str, ...]) -> Dict[str, Answer]:
+async def _ask_nodes(call: Call, group: str, nodes: tuple[str, ...]) -> dict[str, Answer]:
     """What each node sees that is up. Raises SundogError if one does not answer: it might see a current device."""
     daemon = call.daemon
     answers = await daemon.peers.ask_all({"op": "stale-devices", "group": group},
@@ -81,7 +81,7 @@ async def _ask_nodes(call: Call, group: str, nodes: Tuple[str, ...]) -> Dict[str
     return {node: answers[node] for node in nodes if node in answers}
 
 
-def _least_loss(answers: Mapping[str, Answer]) -> Tuple[str, List[Finding]]:
+def _least_loss(answers: Mapping[str, Answer]) -> tuple[str, list[Finding]]:
     """The node with the newest stale devices. There is none to choose if a node sees current devices."""
     usable = {node: answer["stale"] for node, answer in answers.items() if answer["usable"]}
     if not usable or not all(usable.values()):

@@ -1,5 +1,4 @@
 """Operations by which coordinators ask each other about strays (daemon/strays/)."""
-from typing import List
 
 from sundog.daemon.operations import Answer, Call
 
@@ -8,7 +7,7 @@ async def check_strays(call: Call, group: str) -> Answer:
     return await call.daemon.survey.check_here(group)
 
 
-async def probe_facts(call: Call, group: str, probe: str, facts: List[str], run: bool) -> Answer:
+async def probe_facts(call: Call, group: str, probe: str, facts: list[str], run: bool) -> Answer:
     return {"ok": True, **await call.daemon.strays.probes.answer_standby(group, probe, facts, run)}
 
 

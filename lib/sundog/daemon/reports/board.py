@@ -6,7 +6,7 @@ runs the same model on the same evidence. Instants are seconds of the loop's clo
 """
 import time
 from dataclasses import replace
-from typing import Any, Dict, List, Mapping, NamedTuple, Optional, Set, Tuple
+from typing import Any, Mapping, NamedTuple, Optional
 
 from sundog.config.model import Cluster
 from sundog.core.group.objections import Nodes
@@ -28,7 +28,7 @@ EXPIRES_S = 3.5 * REFRESH_S
 #: The leader's view takes the longest to make, so statuses in quick succession share it.
 _VIEW_LASTS_S = 0.2
 
-Plain = Dict[str, Any]
+Plain = dict[str, Any]
 
 
 class Received(NamedTuple):
@@ -62,11 +62,11 @@ class Board:
         self._name = daemon.name
         self._clock = daemon.loop.time
         self._defects = defects
-        self.older: Set[str] = set()
-        self._reports: Dict[str, Received] = {}
+        self.older: set[str] = set()
+        self._reports: dict[str, Received] = {}
         self._view: Optional[ReceivedView] = None
-        self._view_made_of: Tuple[object, ...] = ()
-        self._newest: Dict[str, Tuple[int, float]] = {}         # node -> run and clock of its last message
+        self._view_made_of: tuple[object, ...] = ()
+        self._newest: dict[str, tuple[int, float]] = {}         # node -> run and clock of its last message
         self._onsets = Onsets()
         self._standbys = StandbySearch(self._clock)
         self._latest: Optional[Assessment] = None
@@ -92,7 +92,7 @@ class Board:
         with self._defects.caught(HEALTH):
             evidence = evidence._replace(view=self._current_view(now, has_quorum), waits=missed(daemon),
                                          layout_failures=daemon.layouts.failures())
-        problems: List[Problem] = []
+        problems: list[Problem] = []
         with self._defects.caught(HEALTH):
             problems = model.assess(evidence)
         defects = self._defects.problems()

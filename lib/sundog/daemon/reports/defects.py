@@ -5,7 +5,7 @@ parts. The traceback goes to the service's log, and the node has a problem until
 """
 import contextlib
 import traceback
-from typing import Callable, Dict, Iterator, List, NamedTuple
+from typing import Callable, Iterator, NamedTuple
 
 from sundog.errors import SundogError
 from sundog.health.problem import Problem
@@ -32,8 +32,8 @@ class Defects:
         self._node = node
         self._clock = clock
         self._log = log
-        self._latest: Dict[str, Defect] = {}
-        self._logged_at: Dict[str, float] = {}
+        self._latest: dict[str, Defect] = {}
+        self._logged_at: dict[str, float] = {}
 
     @contextlib.contextmanager
     def caught(self, part: str) -> Iterator[None]:
@@ -62,7 +62,7 @@ class Defects:
             self._logged_at[part] = now
             self._log(f"internal error ({part}); the coordinator goes on\n{traceback.format_exc()}")
 
-    def problems(self) -> List[Problem]:
+    def problems(self) -> list[Problem]:
         node = self._node
         now = self._clock()
         recent = {part: one.exception for part, one in self._latest.items() if now - one.at < _LASTS_S[part]}

@@ -6,7 +6,7 @@ lease depends on them. A node of an earlier version refuses them, and is then li
 import asyncio
 import json
 import time
-from typing import Any, Callable, Dict, List, NamedTuple, Set
+from typing import Any, Callable, NamedTuple
 
 from sundog.control.operations import BadRequest
 from sundog.daemon.coordinator import Coordinator
@@ -43,11 +43,11 @@ class Exchange:
         self._changed = changed
         self._clock = daemon.loop.time
         self._defects = defects
-        self._sent: Dict[str, Sent] = {}
-        self._busy: Set[str] = set()
+        self._sent: dict[str, Sent] = {}
+        self._busy: set[str] = set()
 
     async def run(self) -> None:
-        known: List[Problem] = []
+        known: list[Problem] = []
         while True:
             began = time.thread_time()
             problems = self._board.assess().problems
@@ -66,7 +66,7 @@ class Exchange:
                 self._daemon.begin(self._try_exchange_with(peer))
                 await asyncio.sleep(_STAGGER_S)
 
-    def _partners(self) -> List[str]:
+    def _partners(self) -> list[str]:
         collector = self._board.collector()
         evidence = self._board.latest.evidence
         partners = [collector]

@@ -1,5 +1,5 @@
 """This node's health report: what its core, its probes, its daemons and its health checks show now."""
-from typing import Dict, Iterator, List, Optional, Tuple
+from typing import Iterator, Optional
 
 from sundog.alertd import report as alerting
 from sundog.core.ledger.ledger import ONLINE
@@ -30,7 +30,7 @@ class OwnReport:
     def make(self) -> NodeReport:
         daemon = self._daemon
         report = observe.core_report(daemon.node, daemon.loop.time())
-        resources: Dict[str, Dict[str, str]] = {}
+        resources: dict[str, dict[str, str]] = {}
         problems = [*self._group_problems(resources), *self._host_problems(), *self._daemon_problems(),
                     *self._alert_problems()]
         report = report._replace(problems=self._bounded(problems), resources=resources, fence_tests=self._fence_tests())
@@ -41,7 +41,7 @@ class OwnReport:
             return report._replace(unreached=(*report.unreached, voters.ARBITER))
         return report
 
-    def ages(self) -> Dict[str, Optional[float]]:
+    def ages(self) -> dict[str, Optional[float]]:
         """Return the time since each daemon was last heard; None: it has not been heard yet."""
         daemon = self._daemon
         failfast_at = daemon.orders.heard_at
@@ -49,7 +49,7 @@ class OwnReport:
                 "failfast": None if failfast_at is None else daemon.loop.time() - failfast_at,
                 **({"alertd": daemon.alerting.summary()["age_s"]} if daemon.cluster.alerts else {})}
 
-    def _bounded(self, problems: List[Problem]) -> Tuple[Problem, ...]:
+    def _bounded(self, problems: list[Problem]) -> tuple[Problem, ...]:
         """Keep the worst problems, as many as this node's share, and make their texts safe."""
         share = MOST_PROBLEMS // len(self._daemon.cluster.nodes)
         kept = worst_first(problems)
@@ -59,7 +59,7 @@ class OwnReport:
                                     f"see 'sundog status --all' on {self._name}")]
         return tuple(one._replace(message=clean(one.message, _LONGEST_MESSAGE)) for one in kept)
 
-    def _group_problems(self, resources: Dict[str, Dict[str, str]]) -> Iterator[Problem]:
+    def _group_problems(self, resources: dict[str, dict[str, str]]) -> Iterator[Problem]:
         """Also notes in `resources` what is not online of the groups that are online here."""
         daemon = self._daemon
         ledger = self._daemon.node.ledger
@@ -153,7 +153,7 @@ class OwnReport:
                           f"{name} cannot deliver to alert {channel['alert']}: {channel['error']}",
                           f"check the receiver, then run 'sundog alert test {channel['alert']}' on {name}")
 
-    def _fence_tests(self) -> Tuple[FenceTest, ...]:
+    def _fence_tests(self) -> tuple[FenceTest, ...]:
         return tuple(FenceTest(target, level["device"], clean(level["error"], _LONGEST_ERROR), bool(level["tested"]))
                      for target, levels in self._daemon.fencer.told().items() if target != self._name
                      for level in levels if level["state"] != "operator")

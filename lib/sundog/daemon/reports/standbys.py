@@ -4,7 +4,7 @@ In a large cluster whose nodes are full, the search takes a noticeable part of t
 when something that it depends on has changed, and a slow one only after a pause.
 """
 import time
-from typing import Callable, Mapping, Tuple
+from typing import Callable, Mapping
 
 from sundog.config.model import Cluster
 from sundog.core.group.objections import Nodes
@@ -23,7 +23,7 @@ class StandbySearch:
     def __init__(self, clock: Callable[[], float], cpu_clock: Callable[[], float] = time.thread_time) -> None:
         self._clock = clock
         self._cpu_clock = cpu_clock
-        self._inputs: Tuple[object, ...] = ()
+        self._inputs: tuple[object, ...] = ()
         self._found: Mapping[str, str] = {}
         self._paused_until = float("-inf")
 

@@ -12,7 +12,7 @@ import os
 import zlib
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import Awaitable, Callable, Collection, Dict, List, Mapping, Optional, Tuple, Union
+from typing import Awaitable, Callable, Collection, Mapping, Optional, Union
 
 from sundog.config.install import PRIVATE, install, place, write_whole
 from sundog.config.limits import MAX_MESSAGE_BYTES
@@ -137,13 +137,13 @@ class BundleServer:
         self.current = current
         self.tell = tell
         self._certificate: "Optional[asyncio.Future[Optional[Certificate]]]" = None     # made for the first who asks
-        self._servers: Dict[Tuple[str, int], asyncio.AbstractServer] = {}
-        self._addresses: List[Tuple[str, int]] = []
+        self._servers: dict[tuple[str, int], asyncio.AbstractServer] = {}
+        self._addresses: list[tuple[str, int]] = []
         self._absent = Tasks(loop, "listening for who wants the configuration")
         self._door = Door()
         self.requests: Optional[Callable[[sealed.Ciphered], Awaitable[None]]] = None    # serves sundog/peers.py
 
-    async def open(self, addresses: List[Tuple[str, int]]) -> None:
+    async def open(self, addresses: list[tuple[str, int]]) -> None:
         """Listen on these addresses and no others; one that is not there yet is tried again each second."""
         known = self._addresses
         self._addresses = addresses
@@ -191,7 +191,7 @@ class BundleServer:
             writer.close()
 
     async def _asked(self, reader: asyncio.StreamReader,
-                     writer: asyncio.StreamWriter) -> Tuple[bytes, Optional[sealed.Ciphered]]:
+                     writer: asyncio.StreamWriter) -> tuple[bytes, Optional[sealed.Ciphered]]:
         """The digest that somebody asks for who has the key, and the line if it is sealed. Raises FetchFailed."""
         certificate = await asyncio.shield(self._certified())
         challenge = os.urandom(sealed.SIZE) if certificate is None else sealed.challenge(self.key)
@@ -241,7 +241,7 @@ def _writing(writer: asyncio.StreamWriter) -> Write:
     return write
 
 
-async def fetch(addresses: List[Tuple[str, int]], key: bytes, digest: str) -> Bundle:
+async def fetch(addresses: list[tuple[str, int]], key: bytes, digest: str) -> Bundle:
     """The bundle with this digest, from the first address that gives it. Raises FetchFailed."""
     said = "it has no address on our links"
     for address, port in addresses:
@@ -265,7 +265,7 @@ async def _fetch(address: str, port: int, key: bytes, digest: bytes) -> bytes:
 
 
 async def _request(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, key: bytes,
-                   digest: bytes) -> Tuple[Union[asyncio.StreamReader, sealed.Ciphered], int]:
+                   digest: bytes) -> tuple[Union[asyncio.StreamReader, sealed.Ciphered], int]:
     """Ask for the bundle. Return the line on which it comes, and its size."""
     line: Union[asyncio.StreamReader, sealed.Ciphered, None] = reader
     challenge = await reader.readexactly(sealed.SIZE)

@@ -5,7 +5,7 @@ pools, and what they leave here would come up on two hosts. So the one before go
 """
 import contextlib
 import os
-from typing import Callable, Mapping, Optional, Tuple
+from typing import Callable, Mapping, Optional
 
 from sundog.config.diff import diff
 from sundog.config.install import ASIDE, FILE, install, named
@@ -15,7 +15,7 @@ from sundog.config.problems import ConfigError
 from sundog.daemon.settings.bundle import Bundle, Shelf
 
 
-def in_force(shelf: Shelf, laid_out: str, types: Mapping[str, type], runs: Callable[[], bool]) -> Tuple[Cluster, str]:
+def in_force(shelf: Shelf, laid_out: str, types: Mapping[str, type], runs: Callable[[], bool]) -> tuple[Cluster, str]:
     """The configuration that this host goes on with, and where the edited one is now; "": it is the one in the file.
 
     `laid_out` is the digest of what the SMF instances were made from in this boot, `runs` whether anything of it does.

@@ -1,6 +1,6 @@
 """When timing, links and addresses may change while the cluster runs. Hosts take a configuration one by one."""
 from itertools import combinations
-from typing import Callable, List, Mapping
+from typing import Callable, Mapping
 
 from sundog.config.diff import Diff
 from sundog.config.model import Cluster
@@ -38,12 +38,12 @@ def must_stay_in_touch(old: Cluster, new: Cluster, change: Diff, ledger: Ledger,
                                 "silent", "repair it first: sundog link list")
 
 
-def _silent(states: Mapping[str, str]) -> List[str]:
+def _silent(states: Mapping[str, str]) -> list[str]:
     """The links that fail to a host that is heard on another."""
     return [link for link, state in states.items() if state != UP] if UP in states.values() else []
 
 
-def kept(old: Cluster, new: Cluster, *pair: str) -> List[str]:
+def kept(old: Cluster, new: Cluster, *pair: str) -> list[str]:
     """The links that carry frames between two nodes, whichever of the configurations each has."""
     def same(link: str) -> bool:
         seats = [[paths.seats(cluster, node).get(link) for node in pair] for cluster in (old, new)]

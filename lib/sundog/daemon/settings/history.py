@@ -9,7 +9,7 @@ import json
 import os
 import threading
 import time
-from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional
+from typing import Any, Callable, Mapping, NamedTuple, Optional
 
 from sundog.config.install import PRIVATE, sync_directory, write_whole
 from sundog.config.model import Cluster
@@ -18,7 +18,7 @@ KEPT = 20
 _SUMMARY = ".summary"
 _SUPERSEDED = "superseded"              # with a generation: the folder of the versions from before it
 
-Record = Dict[str, Any]
+Record = dict[str, Any]
 
 
 class Summary(NamedTuple):
@@ -100,7 +100,7 @@ class History:
             return {key: record[key] for key in ("version", "time", "change", "source", "files")}
         return None
 
-    def versions(self, newest: int) -> List[Record]:
+    def versions(self, newest: int) -> list[Record]:
         """The summaries, oldest first. Versions above `newest` belong to an earlier cluster of this host."""
         try:
             self._set_aside_superseded()
@@ -139,7 +139,7 @@ class History:
     def _write_summary(self, summary: Summary) -> None:
         write_whole(self._path(summary.version) + _SUMMARY, json.dumps(summary._asdict()).encode(), PRIVATE)
 
-    def _numbers(self) -> List[int]:
+    def _numbers(self) -> list[int]:
         with contextlib.suppress(OSError):
             names = (name.removesuffix(_SUMMARY) for name in os.listdir(self._folder))
             return sorted({int(name) for name in names if name.isdecimal()})

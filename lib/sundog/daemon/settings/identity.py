@@ -6,7 +6,7 @@ until it is mended. /var/run is emptied at boot.
 """
 import contextlib
 import os
-from typing import Callable, List, Optional, TypeVar
+from typing import Callable, Optional, TypeVar
 
 from sundog.config.install import write_whole
 from sundog.config.model import Cluster
@@ -52,7 +52,7 @@ class Identity:
     def _name(self, cluster: Cluster) -> str:
         return self._given or own_name(cluster)
 
-    def troubles(self, cluster: Cluster) -> List[str]:
+    def troubles(self, cluster: Cluster) -> list[str]:
         """What would keep this host out of the cluster after its next boot, each with its remedy."""
         return [text for text in (self._trouble_of_name(cluster), self._trouble_of_key(cluster.key_file)) if text]
 

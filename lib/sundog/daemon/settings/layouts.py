@@ -4,7 +4,7 @@ The heartbeats tell only the leader that a host is unfit for a group. So a host 
 all others, repeatedly. A report expires, and ends with the run of the coordinator that sent it.
 """
 import asyncio
-from typing import Any, Callable, Collection, Coroutine, Dict, List, Mapping, NamedTuple, Optional
+from typing import Any, Callable, Collection, Coroutine, Mapping, NamedTuple, Optional
 
 from sundog.daemon.settings.settle import LAID_OUT_WITHIN_S, Settlement
 from sundog.peers import Peers
@@ -14,7 +14,7 @@ _EXPIRES_S = 3.5 * REPORT_EACH_S
 _TRAVEL_S = 20.0
 
 #: node, cause, and group; that is null if the host has not taken the configuration at all.
-Failure = Dict[str, Any]
+Failure = dict[str, Any]
 
 
 class Report(NamedTuple):
@@ -34,13 +34,13 @@ class LayoutReports:
         self._begin = begin
         self._loop = settlement.loop
         self._name = settlement.name
-        self._reports: Dict[str, Report] = {}
+        self._reports: dict[str, Report] = {}
         self._sending = False
         self._changed = asyncio.Event()
 
-    def failures(self) -> List[Failure]:
+    def failures(self) -> list[Failure]:
         """Of all hosts, as far as this one knows."""
-        causes: Dict[str, Mapping[str, str]] = {self._name: self._settlement.failures}
+        causes: dict[str, Mapping[str, str]] = {self._name: self._settlement.failures}
         for node, report in self._reports.items():
             member = self._settlement.ledger().members.get(node)
             if member is not None and member.joined and str(member.incarnation) == report.run \
@@ -72,7 +72,7 @@ class LayoutReports:
                 await asyncio.sleep(0.2)
         self._sending = False
 
-    async def after_apply(self, version: int, only: Optional[Collection[str]] = None) -> List[Failure]:
+    async def after_apply(self, version: int, only: Optional[Collection[str]] = None) -> list[Failure]:
         """Wait until each host that is up has set up this configuration or failed to.
 
         A host that does not answer, or runs an earlier release, is left out. `only`: the other hosts to be asked.
@@ -88,15 +88,15 @@ class LayoutReports:
         return _rows(causes)
 
 
-def by_group(failures: List[Failure]) -> Dict[str, str]:
+def by_group(failures: list[Failure]) -> dict[str, str]:
     """One sentence for each group, as in `failed` of an apply."""
-    found: Dict[str, List[str]] = {}
+    found: dict[str, list[str]] = {}
     for one in failures:
         if one["group"]:
             found.setdefault(one["group"], []).append(f"{one['node']} cannot set up its SMF instances: {one['cause']}")
     return {group: "; ".join(texts) for group, texts in found.items()}
 
 
-def _rows(causes: Mapping[str, Mapping[str, str]]) -> List[Failure]:
+def _rows(causes: Mapping[str, Mapping[str, str]]) -> list[Failure]:
     return [{"node": node, "group": group or None, "cause": cause}
             for node in sorted(causes) for group, cause in causes[node].items()]

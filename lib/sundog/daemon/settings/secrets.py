@@ -6,7 +6,7 @@ answers with the names that it wants, and is sent those. A cluster without secre
 import asyncio
 import json
 from functools import partial
-from typing import Any, Callable, Dict, Mapping, NamedTuple, Optional, TypeVar
+from typing import Any, Callable, Mapping, NamedTuple, Optional, TypeVar
 
 from sundog.core.ledger.ledger import Member
 from sundog.daemon.tasks import in_thread
@@ -40,7 +40,7 @@ class SecretReplicator:
         self._peers = peers
         self._members = members
         self._tell = tell
-        self._offers: Dict[str, Offer] = {}
+        self._offers: dict[str, Offer] = {}
         self._has_secrets = asyncio.Event()
         self._turns = asyncio.Semaphore(_AT_ONCE)
         self._trouble = ""
@@ -68,7 +68,7 @@ class SecretReplicator:
             return True
         return member is not None and member.joined and member != offer.member
 
-    async def send_to_all(self) -> Dict[str, str]:
+    async def send_to_all(self) -> dict[str, str]:
         """Node -> why it has not got this node's secrets, or "" if it has."""
         nodes = self._peers.others()
         errors = await asyncio.gather(*map(self.send, nodes))

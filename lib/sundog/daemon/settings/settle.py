@@ -6,7 +6,7 @@ from concurrent.futures import Executor
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from typing import Any, Callable, Coroutine, Dict, Iterable, List, Mapping, Optional, Set, Tuple, TypeVar
+from typing import Any, Callable, Coroutine, Iterable, Mapping, Optional, TypeVar
 
 from sundog.config import limits
 from sundog.config.diff import Diff, affected, diff
@@ -48,9 +48,9 @@ _LOOK_S = 0.05
 MAX_REASON = 300                        # characters of a cause that go into a heartbeat
 LAID_OUT_WITHIN_S = 330.0               # more than svccfg is given
 
-Answer = Dict[str, Any]
+Answer = dict[str, Any]
 Result = TypeVar("Result")
-Taken = Tuple[Bundle, Cluster, Diff, Mapping[str, str]]
+Taken = tuple[Bundle, Cluster, Diff, Mapping[str, str]]
 Ask = Callable[..., Coroutine[Any, Any, Answer]]        # the fields of events.Requested, from `op` on
 
 
@@ -85,13 +85,13 @@ class Settlement:
         self.history = History(os.path.join(os.path.dirname(shelf.kept), "configurations"), self._superseded_by)
         self._read = cluster                            # the last one that was parsed: checked, then applied
         self._tasks = Tasks(loop, "a new configuration")
-        self._asked: Set[str] = set()                   # what this run has put to the leader, who may still take it
+        self._asked: set[str] = set()                   # what this run has put to the leader, who may still take it
         self._order: Optional[FetchConfig] = None
         self._task: "Optional[asyncio.Task[None]]" = None
         self._settled = asyncio.Event()
         self.outside = ""                               # why this host belongs to the cluster no more, or not yet
         self._late: "Optional[asyncio.Task[None]]" = None       # lays out what was in force before this run began
-        self._unmade: Tuple[str, ...] = ()              # groups whose instances are not there yet, or are others
+        self._unmade: tuple[str, ...] = ()              # groups whose instances are not there yet, or are others
         self._files = threading.Lock()
         self._over = False
         self._written: "Optional[asyncio.Future[None]]" = None  # the last that a thread has put, or puts, in force
@@ -99,7 +99,7 @@ class Settlement:
         self.refused: Mapping[str, str] = {}
         self._trouble = ""                              # why this host does not take the configuration at all
         self.failures_changed: Callable[[], None] = lambda: None
-        self.groups_changed: Callable[[Set[str]], None] = lambda groups: None
+        self.groups_changed: Callable[[set[str]], None] = lambda groups: None
         self._attempts = 0
         self._retry_now = False
         self._pauses = Pauses(execution)
@@ -116,7 +116,7 @@ class Settlement:
     # ---- instances that are not set up yet, or cannot be
 
     @property
-    def failures(self) -> Dict[str, str]:
+    def failures(self) -> dict[str, str]:
         """`refused`, and under "" why this host does not take the configuration at all."""
         return {**({"": self._trouble} if self._trouble else {}), **self.refused}
 
@@ -182,7 +182,7 @@ class Settlement:
             self._trouble = trouble
             self.failures_changed()
 
-    async def outcome(self, version: int) -> Dict[str, str]:
+    async def outcome(self, version: int) -> dict[str, str]:
         """`failures`, once this host has dealt with that configuration. What SMF has refused is tried again first."""
         began_at = self.loop.time()
         attempts = self._attempts
@@ -229,7 +229,7 @@ class Settlement:
             except OSError as error:
                 raise not_kept(error, "the configuration in force") from error
 
-    def extensible(self, change: Diff, new: Cluster) -> Dict[str, Tuple[str, ...]]:
+    def extensible(self, change: Diff, new: Cluster) -> dict[str, tuple[str, ...]]:
         """The groups that stay online while their resources change, as Ask.extends."""
         return holdings.live(change, new, self.ledger())
 
@@ -295,8 +295,8 @@ class Settlement:
             agreed = ledger.config_version + 1          # a later change must not pass for this one
         return {"ok": True, "text": f"{said['text']}; {change}", "version": agreed}
 
-    async def _ask_for_nodes(self, groups: str, nodes: str, digest: str, names: Tuple[str, ...],
-                             extends: Dict[str, Tuple[str, ...]]) -> Answer:
+    async def _ask_for_nodes(self, groups: str, nodes: str, digest: str, names: tuple[str, ...],
+                             extends: dict[str, tuple[str, ...]]) -> Answer:
         try:
             return await self.ask(requests.MEMBERS, groups, nodes, digest, names, extends)
         except NotPermitted as refused:
@@ -391,7 +391,7 @@ class Settlement:
             return FetchConfig(ledger.config_version, ledger.config_digest, order.source)
         return order
 
-    async def _take_current(self, order: FetchConfig) -> Tuple[FetchConfig, Taken]:
+    async def _take_current(self, order: FetchConfig) -> tuple[FetchConfig, Taken]:
         order = self._current(order)
         return order, await self._taken(order)
 
@@ -527,7 +527,7 @@ class Settlement:
                 trouble = error
         raise trouble
 
-    def _addresses(self, other: str) -> List[Tuple[str, int]]:
+    def _addresses(self, other: str) -> list[tuple[str, int]]:
         if other not in self.cluster.nodes or other == self.name:
             return []
         seats = paths.seats(self.cluster, other)

@@ -3,7 +3,7 @@
 SMF only knows the processes that it has started. A server that an operator has started by hand survives every stop.
 """
 import asyncio
-from typing import Any, Coroutine, List, Optional
+from typing import Any, Coroutine, Optional
 
 from sundog.config.model import Group, Resource
 from sundog.core.group import moves
@@ -73,7 +73,7 @@ class StopConfirmer:
         if one is not None and probe_command(one) and track is not None and track.phase != IDLE:
             await self._probes.record_start(group, one)
 
-    async def _confirm(self, group: str, probed: List[Resource], missed: List[Resource], gentle: bool) -> str:
+    async def _confirm(self, group: str, probed: list[Resource], missed: list[Resource], gentle: bool) -> str:
         """The reports reach the leader before the stop does, so that no other node starts the group in between."""
         checked = self._scanner.check([(group, one) for one in missed], _CHECK_S)
         confirmed = asyncio.gather(*(self._await_no(group, one, gentle) for one in probed))

@@ -2,7 +2,7 @@
 import asyncio
 import contextlib
 from functools import partial
-from typing import Any, Dict, FrozenSet, Iterable, List, Optional, Set, Tuple
+from typing import Any, Iterable, Optional
 
 from sundog.config.model import Group, Resource
 from sundog.core.ledger.ledger import NEW, OFFLINE, ONLINE, GroupEntry
@@ -34,11 +34,11 @@ class StandbyProbes:
         self.trust = ProbeTrust(path)
         self._running = asyncio.Semaphore(_AT_ONCE)
         self._exchanging = asyncio.Lock()
-        self._comparing: Set[str] = set()
-        self._exchanged: Dict[str, Tuple[int, FrozenSet[str], float]] = {}      # epoch, facts, when
-        self._warned: Set[str] = set()
+        self._comparing: set[str] = set()
+        self._exchanged: dict[str, tuple[int, frozenset[str], float]] = {}      # epoch, facts, when
+        self._warned: set[str] = set()
         self._saving = asyncio.Lock()
-        self._ended_suspended: Set[str] = set()                                 # since their last start
+        self._ended_suspended: set[str] = set()                                 # since their last start
 
     def is_trusted(self, group: str, one: Resource) -> bool:
         """Would a yes on this host count now?"""
@@ -58,7 +58,7 @@ class StandbyProbes:
         key = probe_key(group, one)
         return LOCAL in self.trust.facts(key) or self.trust.is_suspect(key)
 
-    def untrusted(self, group: Group) -> List[str]:
+    def untrusted(self, group: Group) -> list[str]:
         """Return the resources whose probes an operator should be warned of."""
         return [one.name for one in group.resources if self.is_suspect(group.name, one)]
 
@@ -133,7 +133,7 @@ class StandbyProbes:
             text = LINGERS if self.trust.lingers(key) else UNTRUSTED
             self._daemon.tell("PROBE-UNTRUSTED", "warning", f"{one.name} of group {group}: {text}", group)
 
-    async def answer_standby(self, group: str, key: str, facts: Iterable[str], run: bool) -> Dict[str, Any]:
+    async def answer_standby(self, group: str, key: str, facts: Iterable[str], run: bool) -> dict[str, Any]:
         """Exchange facts with a standby and, if it asks, run the probe here as the owner."""
         configured = self._daemon.settlement.cluster.groups.get(group)
         one = next((one for one in configured.resources if probe_command(one) and probe_key(group, one) == key),

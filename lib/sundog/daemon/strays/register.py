@@ -6,7 +6,7 @@ that a pool was open on two hosts. Instants are seconds of the monotonic clock.
 import contextlib
 import json
 import os
-from typing import Callable, Dict, List, Mapping, NamedTuple, Optional, Set, Tuple
+from typing import Callable, Mapping, NamedTuple, Optional
 
 from sundog.config.model import Group
 from sundog.core.ledger.frames import StrayReport
@@ -21,7 +21,7 @@ UNCONFIRMED_S = 120.0
 _TEXTS = 16
 _LONGEST_TEXT = 220
 
-Key = Tuple[str, str]                   # group, resource
+Key = tuple[str, str]                   # group, resource
 
 
 class Sighting(NamedTuple):
@@ -48,7 +48,7 @@ class StrayRegister:
         self._node = node
         self._path = path
         self._log = log
-        self.sightings: Dict[Key, Sighting] = {}
+        self.sightings: dict[Key, Sighting] = {}
         with contextlib.suppress(OSError, ValueError, TypeError), open(path, encoding="utf-8") as file:
             self.sightings = {(group, name): Sighting(Activity(*activity), float(seen_at), overlapped)
                               for group, name, activity, seen_at, overlapped in json.load(file)}
@@ -82,16 +82,16 @@ class StrayRegister:
             self._log("STRAY-ADOPTED", "notice", f"group {key[0]} starts on {self._node} and adopts {key[1]}: "
                       f"{one.activity.what}", key[0])
 
-    def groups(self) -> Set[str]:
+    def groups(self) -> set[str]:
         return {group for group, _ in self.sightings}
 
-    def problems(self, group: str) -> List[str]:
+    def problems(self, group: str) -> list[str]:
         return [f"{name}: {one}" for (of_group, name), one in self.sightings.items() if of_group == group]
 
-    def adoptable(self) -> Set[Key]:
+    def adoptable(self) -> set[Key]:
         return {key for key, one in self.sightings.items() if one.adoptable}
 
-    def reports(self, groups: Mapping[str, Group]) -> Tuple[StrayReport, ...]:
+    def reports(self, groups: Mapping[str, Group]) -> tuple[StrayReport, ...]:
         """Return one report for each group. Its text names what to stop first, among what prevents an adoption."""
         reports = []
         for count, group in enumerate(sorted(self.groups() & groups.keys())):

@@ -7,7 +7,7 @@ import asyncio
 import contextlib
 from functools import partial
 from itertools import count
-from typing import Any, Callable, Collection, Coroutine, Dict, Iterable, List, Optional, Set, Tuple
+from typing import Any, Callable, Collection, Coroutine, Iterable, Optional
 
 from sundog.config.model import Group, Resource
 from sundog.core.group import mirrors
@@ -34,7 +34,7 @@ _STRAYS_EACH = 2
 #: Ticks after a start elsewhere at which an unsettled probe is run: the server may need some time to answer.
 _LEARNING_AT = (0, 1, 3, 6)
 
-Target = Tuple[str, Resource]           # with the name of its group
+Target = tuple[str, Resource]           # with the name of its group
 
 
 class StrayScanner:
@@ -47,14 +47,14 @@ class StrayScanner:
         self.register = StrayRegister(daemon.name, path, daemon.tell)
         self.changed: Callable[[], None] = lambda: None
         #: Resources of groups that are active here, whose restart was refused because they run already.
-        self.refused: Set[Key] = set()
-        self._reported: Optional[Tuple[StrayReport, ...]] = None
+        self.refused: set[Key] = set()
+        self._reported: Optional[tuple[StrayReport, ...]] = None
         self._is_started = False
-        self._states: Dict[str, Tuple[str, int, int]] = {}      # group -> state, epoch, first tick with them
-        self._began_at: Dict[Key, float] = {}                   # of the newest check
-        self._checking: Set[Key] = set()                        # the newest check has not ended
-        self._answered_at: Dict[Key, float] = {}                # when the newest check that has ended began
-        self.failed: Set[Key] = set()                           # the last check ended without an answer
+        self._states: dict[str, tuple[str, int, int]] = {}      # group -> state, epoch, first tick with them
+        self._began_at: dict[Key, float] = {}                   # of the newest check
+        self._checking: set[Key] = set()                        # the newest check has not ended
+        self._answered_at: dict[Key, float] = {}                # when the newest check that has ended began
+        self.failed: set[Key] = set()                           # the last check ended without an answer
 
     async def run(self) -> None:
         self._is_started = True
@@ -67,12 +67,12 @@ class StrayScanner:
             await self.probes.save()
             await asyncio.sleep(TICK_S)
 
-    async def check(self, targets: List[Target], within_s: float) -> bool:
+    async def check(self, targets: list[Target], within_s: float) -> bool:
         """Check these resources now, and report. Return False if a check is still under way after `within_s`."""
         checks = self._begin_checks(targets)
         return not checks or not (await asyncio.wait(checks, timeout=within_s))[1]
 
-    def targets(self, groups: Iterable[str]) -> List[Target]:
+    def targets(self, groups: Iterable[str]) -> list[Target]:
         """Return the resources of these groups that can be checked on this host now."""
         configured = self._daemon.settlement.cluster.groups
         found = []
@@ -106,7 +106,7 @@ class StrayScanner:
 
     # ---- what is due
 
-    def _due_groups(self, tick: int) -> Set[str]:
+    def _due_groups(self, tick: int) -> set[str]:
         groups = self._daemon.settlement.cluster.groups
         entries = self._daemon.node.ledger.groups
         due = self.register.groups() if tick % _STRAYS_EACH == 0 else set()
@@ -149,16 +149,16 @@ class StrayScanner:
 
     # ---- checks
 
-    def _begin_checks(self, targets: List[Target]) -> "List[asyncio.Future[None]]":
+    def _begin_checks(self, targets: list[Target]) -> "list[asyncio.Future[None]]":
         """Each type has a thread of its own, so that a pool that hangs delays no other check."""
-        by_type: Dict[str, List[Target]] = {}
+        by_type: dict[str, list[Target]] = {}
         batches = [[target] for target in targets if probe_command(target[1])]
         for target in targets:
             if not probe_command(target[1]):
                 by_type.setdefault(target[1].type, []).append(target)
         return [self._begin_batch(batch) for batch in (*batches, *by_type.values())]
 
-    def _begin_batch(self, batch: List[Target]) -> "asyncio.Future[None]":
+    def _begin_batch(self, batch: list[Target]) -> "asyncio.Future[None]":
         began_at = self._daemon.loop.time()
         ended = self._daemon.loop.create_future()
         keys = [(group, one.name) for group, one in batch]
@@ -177,7 +177,7 @@ class StrayScanner:
         self._daemon.begin(check(self._check_batch(batch, began_at)))
         return ended
 
-    async def _check_batch(self, batch: List[Target], began_at: float) -> Collection[int]:
+    async def _check_batch(self, batch: list[Target], began_at: float) -> Collection[int]:
         """Return the positions of the checks that gave an answer."""
         daemon = self._daemon
         entries = [daemon.node.ledger.groups.get(group, NEW) for group, _ in batch]
@@ -200,12 +200,12 @@ class StrayScanner:
                 self.register.record(daemon.loop.time(), (group, one.name), activity, self._is_contested(group))
         return list(answers)
 
-    def _starts(self, group: str) -> Tuple[int, int]:
+    def _starts(self, group: str) -> tuple[int, int]:
         """Return a value that changes whenever the group is assigned to a node, or is started here."""
         track = self._daemon.execution.tracks.get(group)
         return self._daemon.node.ledger.groups.get(group, NEW).epoch, track.epoch if track else 0
 
-    def _accepts(self, target: Target, starts: Tuple[int, int], began_at: float) -> bool:
+    def _accepts(self, target: Target, starts: tuple[int, int], began_at: float) -> bool:
         """Is a result still of use? A check that a start has overtaken may have seen the cluster's own copy."""
         group, one = target
         key = (group, one.name)

@@ -1,6 +1,6 @@
 """Has all nodes check for strays before a request lets groups start that an operator may have worked on."""
 import asyncio
-from typing import Any, Dict, List, Mapping
+from typing import Any, Mapping
 
 from sundog.core.lead import upkeep
 from sundog.core.ledger import formats
@@ -23,7 +23,7 @@ class StraySurvey:
         self._scanner = scanner
         self._peers = peers
 
-    async def check_here(self, group: str) -> Dict[str, Any]:
+    async def check_here(self, group: str) -> dict[str, Any]:
         """Check one group on this host, or all groups for ""."""
         names = [group] if group else list(self._daemon.settlement.cluster.groups)
         targets = [target for target in self._scanner.targets(names) if not self._scanner.probes.is_suspect(*target)]
@@ -63,7 +63,7 @@ class StraySurvey:
                     return False
         return True
 
-    def _notes(self, answers: Mapping[str, Mapping[str, Any]]) -> List[str]:
+    def _notes(self, answers: Mapping[str, Mapping[str, Any]]) -> list[str]:
         entries = self._daemon.node.ledger.groups
         members = self._daemon.members()
         found = sorted({name for answer in answers.values() for name in answer.get("strays", ())})

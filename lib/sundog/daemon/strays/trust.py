@@ -20,7 +20,7 @@ import contextlib
 import hashlib
 import json
 import re
-from typing import Dict, FrozenSet, Iterable, Set
+from typing import Iterable
 
 from sundog.config.fields import Cidr
 from sundog.config.install import write_whole
@@ -64,13 +64,13 @@ class ProbeTrust:
 
     def __init__(self, path: str) -> None:
         self._path = path
-        self._facts: Dict[str, Set[str]] = {}
+        self._facts: dict[str, set[str]] = {}
         self._is_saved = True
-        self._believed: Set[str] = set()        # a yes needs no earlier no, until the next start or a reboot
+        self._believed: set[str] = set()        # a yes needs no earlier no, until the next start or a reboot
         with contextlib.suppress(OSError, ValueError, TypeError, AttributeError), open(path, encoding="utf-8") as file:
             self._facts = {key: set(facts) for key, facts in json.load(file).items()}
 
-    def facts(self, key: str) -> FrozenSet[str]:
+    def facts(self, key: str) -> frozenset[str]:
         """Return the facts that nodes exchange."""
         return SHARED.intersection(self._facts.get(key, ()))
 

@@ -5,7 +5,7 @@ meanwhile, never gets it back by itself. A disk is reserved only when every node
 running one that has not would lose its pools.
 """
 import time
-from typing import Callable, FrozenSet, Mapping, NamedTuple, Optional, Sequence, Union
+from typing import Callable, Mapping, NamedTuple, Optional, Sequence, Union
 
 from sundog.fence.parts.device import FenceFailed
 from sundog.fence.parts.disks import each, left, refuse_strangers
@@ -33,7 +33,7 @@ class Claimant(NamedTuple):
     key: int
     members: Mapping[str, int]
     may: Callable[[], bool]
-    known: FrozenSet[str] = frozenset()
+    known: frozenset[str] = frozenset()
 
 
 def claim_all(paths: Sequence[str], by: Claimant, within_s: float,

@@ -1,7 +1,7 @@
 """Asking shared disks about their keys: all at once, within a time, and failing as a fence device does."""
 import threading
 import time
-from typing import Callable, Dict, FrozenSet, List, Optional, Sequence, TypeVar, Union
+from typing import Callable, Optional, Sequence, TypeVar, Union
 
 from sundog.config.sections import scsi
 from sundog.errors import NoThread, SundogError
@@ -12,7 +12,7 @@ from sundog.solaris.sgpersist import REGISTRANTS_ONLY, Disk, DiskSilent, Reserva
 T = TypeVar("T")
 
 
-def refuse_strangers(disk: Disk, cluster: str, keys: FrozenSet[int], held: Optional[Reservation]) -> None:
+def refuse_strangers(disk: Disk, cluster: str, keys: frozenset[int], held: Optional[Reservation]) -> None:
     """Raises FenceFailed when somebody else uses the disk: a key that no node of the cluster has, or a reservation of
     another type. Where all may write a reservation has no key, 0."""
     foreign = next((one for one in (*keys, held.key if held else 0) if one and not scsi.is_of(cluster, one)), 0)
@@ -35,12 +35,12 @@ def left(until: float) -> float:
     return left_s
 
 
-def each(disks: Sequence[Disk], call: Callable[[Disk], T], until: float) -> List[Union[T, FenceFailed]]:
+def each(disks: Sequence[Disk], call: Callable[[Disk], T], until: float) -> list[Union[T, FenceFailed]]:
     """What `call` gives for each disk, or what went wrong, for all at once and by the instant `until`.
 
     A disk that hangs in the kernel keeps its thread, and nobody else; it is asked again when what was asked has ended.
     """
-    outcomes: Dict[str, Union[T, FenceFailed]] = {
+    outcomes: dict[str, Union[T, FenceFailed]] = {
         disk.path: NoAnswer(f"disk {disk.path} did not answer in time", "check the path to it on this node: format")
         for disk in disks}
 
@@ -81,7 +81,7 @@ def _not_asked(disk: Disk, error: Exception) -> FenceFailed:
     return FenceFailed(f"disk {disk.path} could not be asked: {type(error).__name__}: {error}", "sundog fence test")
 
 
-def all_of(disks: Sequence[Disk], call: Callable[[Disk], T], until: float) -> List[T]:
+def all_of(disks: Sequence[Disk], call: Callable[[Disk], T], until: float) -> list[T]:
     """As `each`. Raises FenceFailed, which names every disk that failed."""
     outcomes = each(disks, call, until)
     errors = [one for one in outcomes if isinstance(one, FenceFailed)]

@@ -12,7 +12,7 @@ import hmac
 import os
 import struct
 from binascii import hexlify
-from typing import Dict, List, Optional, Tuple
+from typing import Optional
 
 from sundog.core.ledger.frames import Block
 from sundog.core.vote.paxos import merged
@@ -50,7 +50,7 @@ class SlotDisk(Passive):
     Raises DiskUnusable, DiskFailed.
     """
 
-    def __init__(self, device: str, cluster: str, nodes: Tuple[str, ...], name: str, key: bytes) -> None:
+    def __init__(self, device: str, cluster: str, nodes: tuple[str, ...], name: str, key: bytes) -> None:
         self.device = device
         self.name = name
         self.key = key
@@ -61,14 +61,14 @@ class SlotDisk(Passive):
         self.life = ""
         self._fd: Optional[int] = None
         self._label_raw = b""
-        self._slots: Tuple[str, ...] = ()
+        self._slots: tuple[str, ...] = ()
         self._sequence = 0
         self._first_sequence = 0                        # of this opening
         self._kept: Optional[Block] = None              # what our own slots hold
         self._flushed = 0                               # the newest sequence that outlives a power failure of the disk
-        self._whole: Dict[Tuple[str, int], Tuple[bytes, int, Block]] = {}
+        self._whole: dict[tuple[str, int], tuple[bytes, int, Block]] = {}
 
-    def exchange(self, block: Optional[Block]) -> Tuple[Block, ...]:
+    def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
         """Write `block` durably into our older slot, then read everybody's newest whole block; None: only read."""
         try:
             if self._fd is not None and self._pread(UNIT, 0) != self._label_raw:
@@ -223,7 +223,7 @@ class SlotDisk(Passive):
             return int(_SLOT_HEAD.unpack(head)[2]) < self._flushed - (self._sequence - 1 - self._flushed) % 2
         return not head.strip(b"\0")
 
-    def _newest(self, name: str) -> Optional[Tuple[int, Block]]:
+    def _newest(self, name: str) -> Optional[tuple[int, Block]]:
         """(sequence, block) of the newer whole slot of `name`."""
         slots, torn = self._both(name)
         if torn:
@@ -231,7 +231,7 @@ class SlotDisk(Passive):
             slots, _ = self._both(name)
         return max(slots, key=lambda one: one[0], default=None)
 
-    def _both(self, name: str) -> Tuple[List[Tuple[int, Block]], bool]:
+    def _both(self, name: str) -> tuple[list[tuple[int, Block]], bool]:
         """What is whole of both slots, read at once; is the other one torn?"""
         pair = self._pread(2 * SLOT, self._at(name, 0))
         halves = pair[:SLOT], pair[SLOT:]
@@ -239,7 +239,7 @@ class SlotDisk(Passive):
         return [one for one in found if one], any(one is None and half.strip(b"\0")
                                                   for one, half in zip(found, halves))
 
-    def _read_slot(self, name: str, side: int, raw: bytes) -> Optional[Tuple[int, Block]]:
+    def _read_slot(self, name: str, side: int, raw: bytes) -> Optional[tuple[int, Block]]:
         """(sequence, block) when the slot is whole and its writer's own, else None."""
         known = self._whole.get((name, side))
         if known and raw.startswith(known[0]):

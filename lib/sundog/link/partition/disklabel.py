@@ -8,7 +8,7 @@ import hashlib
 import hmac
 import json
 import struct
-from typing import NamedTuple, Optional, Tuple
+from typing import NamedTuple, Optional
 
 from sundog.link.frame import cluster_id, mac
 from sundog.link.key import accepted
@@ -24,7 +24,7 @@ _MAC = 32
 class Label(NamedTuple):
     cluster: str
     life: str
-    slots: Tuple[str, ...]                      # nodes, in the order of their slots
+    slots: tuple[str, ...]                      # nodes, in the order of their slots
 
 
 class Seen(NamedTuple):

@@ -2,7 +2,7 @@
 import hashlib
 import os
 import time
-from typing import Optional, Tuple
+from typing import Optional
 
 from sundog.core.ledger.frames import Block
 from sundog.link.frame import cluster_id
@@ -21,7 +21,7 @@ def held(device: str, cluster: str, key: bytes) -> Optional[Found]:
     return _told(device, cluster, key, _label(device))
 
 
-def must_be_usable(device: str, cluster: str, nodes: Tuple[str, ...], key: bytes) -> None:
+def must_be_usable(device: str, cluster: str, nodes: tuple[str, ...], key: bytes) -> None:
     """Raises DiskUnusable, DiskFailed unless it is blank, or has the cluster's votes: what a coordinator would use."""
     try:
         _must_have_room(device, nodes)
@@ -44,8 +44,8 @@ def life(device: str, cluster: str, key: bytes) -> str:
     return label.label().life if label is not None and _ours(label, cluster, key) else ""
 
 
-def inspect(device: str, cluster: str, nodes: Tuple[str, ...],
-            key: bytes) -> Tuple[Optional[Found], Optional[Tuple[Block, ...]]]:
+def inspect(device: str, cluster: str, nodes: tuple[str, ...],
+            key: bytes) -> tuple[Optional[Found], Optional[tuple[Block, ...]]]:
     """What the partition holds, and its votes if they are this cluster's under this key. Nothing is written.
 
     Raises DiskUnusable if it cannot be labelled at all, and DiskFailed.
@@ -78,7 +78,7 @@ def fingerprint(device: str) -> bytes:
         raise _unreadable(device, error) from None
 
 
-def initialise(device: str, cluster: str, nodes: Tuple[str, ...], key: bytes, force: str,
+def initialise(device: str, cluster: str, nodes: tuple[str, ...], key: bytes, force: str,
                idle_s: float = IDLE_S) -> str:
     """Label it for the cluster's nodes, all slots empty; returns its new life.
 
@@ -139,7 +139,7 @@ def _told(device: str, cluster: str, key: bytes, label: Optional[disklabel.Seen]
     return Found("sundog" if ours else f"sundog:{label.name or UNNAMED}", text)
 
 
-def _must_have_room(device: str, nodes: Tuple[str, ...]) -> None:
+def _must_have_room(device: str, nodes: tuple[str, ...]) -> None:
     """Reads its last block, for a raw device may not tell its size."""
     need = UNIT + len(nodes) * 2 * SLOT
     if len(_read(device, UNIT, need - UNIT)) < UNIT:

@@ -7,7 +7,7 @@ sys/vtoc.h; UEFI 2.9, 5.3 (GPT); sys/dktp/fdisk.h; ECMA-119, section 8; sys/fs/p
 import os
 import re
 import struct
-from typing import Callable, NamedTuple, Optional, Tuple
+from typing import Callable, NamedTuple, Optional
 
 _LOOK = 512 * 1024                      # two ZFS labels, and everything else that is looked for
 _SECTOR = 512
@@ -162,4 +162,4 @@ def _hsfs(raw: bytes) -> Optional[Found]:
 
 
 # A pool or file system in the slice that begins where the disk does has the disk's own label in its first sectors.
-_LOOKS: Tuple[Callable[[bytes], Optional[Found]], ...] = (_pool, _ufs, _hsfs, _efi, _vtoc, _pcfs, _fdisk)
+_LOOKS: tuple[Callable[[bytes], Optional[Found]], ...] = (_pool, _ufs, _hsfs, _efi, _vtoc, _pcfs, _fdisk)

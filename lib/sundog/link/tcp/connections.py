@@ -5,7 +5,7 @@ And what all connections may cost the process: its file descriptors. Durations a
 import asyncio
 import resource
 from collections import Counter
-from typing import Any, Awaitable, Dict, TypeVar
+from typing import Any, Awaitable, TypeVar
 
 T = TypeVar("T")
 
@@ -55,7 +55,7 @@ def raise_limit() -> None:
         return
 
 
-def could_not_accept(context: Dict[str, Any]) -> bool:
+def could_not_accept(context: dict[str, Any]) -> bool:
     """Does the event loop only tell that it had no means to accept a connection? It tries again by itself."""
     return isinstance(context.get("exception"), OSError) and "socket" in context \
         and "socket.accept()" in str(context.get("message"))

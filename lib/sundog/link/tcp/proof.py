@@ -11,7 +11,6 @@ Every message after the hello has its length in front. The first byte of a messa
 import hmac
 import os
 import struct
-from typing import Tuple
 
 from sundog.errors import SundogError
 from sundog.link.frame import cluster_id
@@ -39,7 +38,7 @@ def hello(cluster: str) -> bytes:
     return HELLO.pack(MAGIC, VERSION, cluster_id(cluster), os.urandom(_FRESH))
 
 
-def heard(raw: bytes) -> Tuple[int, bytes]:
+def heard(raw: bytes) -> tuple[int, bytes]:
     """(version, cluster id) of a hello. Raises NotProven."""
     magic, version, cluster, _ = HELLO.unpack(raw)
     if magic != MAGIC:
@@ -103,7 +102,7 @@ class Seal:
         return hmac.digest(self._key, self._number.to_bytes(8, "big") + text, "sha256")
 
 
-def seals(key: bytes, said: bytes, challenged: bytes, name: str) -> Tuple[Seal, Seal]:
+def seals(key: bytes, said: bytes, challenged: bytes, name: str) -> tuple[Seal, Seal]:
     """(node to witness, witness to node) of one connection."""
     return Seal(key, b"to witness", said, challenged, name), Seal(key, b"to node", said, challenged, name)
 

@@ -5,7 +5,7 @@ is made only when every coordinator has shown, over the network, that it is ther
 time: a partition is labelled anew, a witness is given its file.
 """
 import asyncio
-from typing import Iterable, Tuple
+from typing import Iterable
 
 from sundog.link.key import Key, accepted
 from sundog.link.tcp import sealed
@@ -33,7 +33,7 @@ def made(own: bytes, *also: bytes) -> Key:
     return key
 
 
-async def standing(seats: Iterable[Tuple[str, int]], key: bytes, new: bytes) -> str:
+async def standing(seats: Iterable[tuple[str, int]], key: bytes, new: bytes) -> str:
     """Where the coordinator is that listens on any of these addresses. `key`: what this host has now."""
     for address, port in seats:
         try:

@@ -1,5 +1,5 @@
 """Values as LDAP and certificates have them: a tag, a length, and what is in it (BER; X.690)."""
-from typing import Iterator, Tuple
+from typing import Iterator
 
 INTEGER = 0x02
 TEXT = 0x04
@@ -15,7 +15,7 @@ def value(tag: int, *inside: bytes) -> bytes:
     return bytes((tag, 0x80 | len(length))) + length + whole
 
 
-def head_of(data: bytes) -> Tuple[int, int]:
+def head_of(data: bytes) -> tuple[int, int]:
     """The tag's and length's own length, and that of what is in it. Raises IndexError where more has to come."""
     length = data[1]
     head = 2
@@ -27,7 +27,7 @@ def head_of(data: bytes) -> Tuple[int, int]:
     return head, length
 
 
-def parts(data: bytes) -> Iterator[Tuple[int, bytes]]:
+def parts(data: bytes) -> Iterator[tuple[int, bytes]]:
     """The values that stand one after the other, each with its tag. Raises IndexError, ValueError."""
     while data:
         head, length = head_of(data)

@@ -4,7 +4,7 @@ import json
 import os
 import time
 from itertools import combinations
-from typing import List, Optional, Sequence, Tuple
+from typing import Optional, Sequence
 
 from sundog.config.install import write_whole
 
@@ -16,13 +16,13 @@ KEPT = 72
 FEWEST = 6
 WEEKDAYS = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
 
-Sample = Tuple[int, int]                # time, bytes in use
+Sample = tuple[int, int]                # time, bytes in use
 
 
-def sampled(pool: str, now: float, used: int) -> List[Sample]:
+def sampled(pool: str, now: float, used: int) -> list[Sample]:
     """The stored samples of a pool, with a new one if an hour has passed. A damaged file starts the series again."""
     path = os.path.join(FOLDER, pool)
-    samples: List[Sample] = []
+    samples: list[Sample] = []
     with contextlib.suppress(OSError, ValueError, TypeError), open(path, encoding="ascii") as file:
         samples = [(int(at), int(size)) for at, size in json.load(file) if now - KEPT * HOUR_S < at <= now]
     if not samples or now >= samples[-1][0] + HOUR_S:

@@ -1,5 +1,5 @@
 """What host monitors share: system commands within the monitor's time, kernel statistics, and thresholds."""
-from typing import Dict, List, Optional, Sequence, Tuple
+from typing import Optional, Sequence
 
 from sundog.config.fields import DIGITS, Field, strangers
 from sundog.monitor.parts.talk import Call
@@ -79,11 +79,11 @@ def unreadable(command: str, text: str) -> NotTold:
     return NotTold(f"the output of {command} is not understood: {shown(text.strip())}", tells=True)
 
 
-def _statistics(text: str) -> Dict[str, str]:
+def _statistics(text: str) -> dict[str, str]:
     return {name: value.strip() for name, _, value in (line.partition("\t") for line in text.splitlines())}
 
 
-def kstats(call: Call, *names: str) -> List[int]:
+def kstats(call: Call, *names: str) -> list[int]:
     """The values of these statistics (kstat(8): module:instance:name:statistic). Raises NotTold."""
     text = output(call, KSTAT, "-p", *names)
     found = _statistics(text)
@@ -92,7 +92,7 @@ def kstats(call: Call, *names: str) -> List[int]:
     return [int(found[name]) for name in names]
 
 
-def tightest(call: Call, control: str, used: int, size: int) -> Tuple[int, int]:
+def tightest(call: Call, control: str, used: int, size: int) -> tuple[int, int]:
     """Usage and limit: the host's, or those of the zone's resource control where that is fuller."""
     if not call.zone:
         return used, size
@@ -105,7 +105,7 @@ def tightest(call: Call, control: str, used: int, size: int) -> Tuple[int, int]:
     return used, size
 
 
-def pids(call: Call, name: Optional[str] = None) -> List[str]:
+def pids(call: Call, name: Optional[str] = None) -> list[str]:
     """The processes of the monitor's zone, or of the global zone; with this name, or all. Raises NotTold."""
     zone = ("-z", call.zone or "global")
     done = finished(call, PGREP, *(("-x", *zone, name.replace(".", "[.]")) if name else zone))

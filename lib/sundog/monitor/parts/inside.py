@@ -8,7 +8,7 @@ import math
 import os
 import signal
 import socket
-from typing import List, Sequence, Tuple
+from typing import Sequence
 
 from sundog.solaris import process
 from sundog.solaris.run import Done, spawn
@@ -34,7 +34,7 @@ _WRAPPER = ('exec 3>&2 2>/dev/null; seconds=$1; shift; '
             f'case $s in 0) s={_WELL};; {_WELL}) s={_WELL + 1};; esac; exit $s; }}')
 
 
-def command(zone: str, user: str, argv: Sequence[str], within_s: float) -> List[str]:
+def command(zone: str, user: str, argv: Sequence[str], within_s: float) -> list[str]:
     """What runs `argv` in the zone, and kills it with its process group after `within_s`. `outcome` reads its end."""
     import shlex
     # One word: some zlogins put quotes of their own around each of several.
@@ -52,7 +52,7 @@ def outcome(done: Done, within_s: float) -> Done:
     return done
 
 
-def connect(zone: str, kind: str, host: str, port: int) -> Tuple[socket.socket, int]:
+def connect(zone: str, kind: str, host: str, port: int) -> tuple[socket.socket, int]:
     """The line, on which OPEN comes first, or why there is none; and the process to `end`. Raises OSError."""
     ours, theirs = socket.socketpair()
     with theirs:

@@ -1,21 +1,21 @@
 """Protocols of lines: a server greets, each line that is said has one reply. What tells them apart is a small table."""
-from typing import Any, Callable, NamedTuple, Tuple
+from typing import Any, Callable, NamedTuple
 
 from sundog.errors import SundogError
 from sundog.monitor.parts.talk import Call, Talk
 from sundog.monitor.parts.verdicts import NotServed, NotTold, foreign, shown
 
-Beginnings = Tuple[bytes, ...]
+Beginnings = tuple[bytes, ...]
 
 
 class Speech(NamedTuple):
     """Replies are told by what they begin with."""
     name: str
-    ports: Tuple[int, int]              # the second by TLS from the beginning
+    ports: tuple[int, int]              # the second by TLS from the beginning
     greeting: Beginnings
     no: Beginnings                      # not good, and yet of this protocol
     busy: Beginnings                    # a no that passes by itself
-    starttls: Tuple[str, bytes]         # what asks for TLS, and the good reply
+    starttls: tuple[str, bytes]         # what asks for TLS, and the good reply
     bye: str
     ends: Callable[[bytes, bool], bool] = lambda line, is_first: True       # is it the last line of a reply?
     asides: Beginnings = ()             # lines that may greet, but answer no command

@@ -1,6 +1,6 @@
 """Database connections that stay open between looks, so that a monitor has one when the server has none free."""
 import threading
-from typing import Any, Dict, Hashable, List, Mapping, Optional, Tuple
+from typing import Any, Hashable, Mapping, Optional
 
 
 class Reserve:
@@ -8,7 +8,7 @@ class Reserve:
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._kept: Dict[Hashable, Any] = {}
+        self._kept: dict[Hashable, Any] = {}
         self._released = False
 
     def take(self, key: Hashable) -> Any:
@@ -34,7 +34,7 @@ class Reserve:
                 _close(kept)
 
 
-def _close(connections: List[Any]) -> None:
+def _close(connections: list[Any]) -> None:
     for connection in connections:
         connection.close()
 
@@ -43,7 +43,7 @@ class Reserves:
     """A reserve for each watched group. It is released when the group stops: a shutdown may wait for all clients."""
 
     def __init__(self) -> None:
-        self._groups: Dict[str, Tuple[Any, Reserve]] = {}
+        self._groups: dict[str, tuple[Any, Reserve]] = {}
 
     def follow(self, groups: Mapping[str, Any]) -> None:
         """`groups`: what the coordinator wants watched. Any change to a group releases its reserve."""

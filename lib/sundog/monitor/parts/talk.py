@@ -7,7 +7,7 @@ import socket
 import time
 from contextlib import suppress
 from functools import lru_cache
-from typing import Any, Callable, List, Optional, Sequence
+from typing import Any, Callable, Optional, Sequence
 
 from sundog.monitor.parts import inside
 from sundog.monitor.parts.files import MOST_IN_ALL, File, Raw
@@ -35,7 +35,7 @@ class Call:
         self.trusts = False
         self._clock = clock
         self._until = clock() + within_s
-        self._warnings: List[str] = []
+        self._warnings: list[str] = []
         self.reserve: Optional[Reserve] = None
         self.verified = False           # the same question has had a good result
         self._heard_at = clock()
@@ -130,7 +130,7 @@ def named(host: str, port: int) -> str:
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
-def _places(host: str, port: int) -> List[Any]:
+def _places(host: str, port: int) -> list[Any]:
     """As getaddrinfo gives them. A host that begins with a slash is a Unix socket. Raises NotTold."""
     if host.startswith("/"):
         return [(socket.AF_UNIX, socket.SOCK_STREAM, 0, "", host)]

@@ -1,5 +1,5 @@
 """Asks whether resources are active on this host, by their types or by an operator's probe command. Calls block."""
-from typing import Any, Dict, Mapping, Optional, Sequence, Tuple
+from typing import Any, Mapping, Optional, Sequence
 
 from sundog import resource
 from sundog.config.model import Resource
@@ -9,10 +9,10 @@ from sundog.solaris.host import Host
 from sundog.solaris.run import Done, Run
 
 #: A resource, and the identities that the ledger has for its group.
-Question = Tuple[Resource, Mapping[str, str]]
+Question = tuple[Resource, Mapping[str, str]]
 
 
-def check_resources(host: Host, questions: Sequence[Question]) -> Dict[int, Optional[Activity]]:
+def check_resources(host: Host, questions: Sequence[Question]) -> dict[int, Optional[Activity]]:
     """Return the answers by the position of their questions. A check that fails has no answer."""
     answers = {}
     for position, (one, known) in enumerate(questions):

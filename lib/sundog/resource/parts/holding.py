@@ -3,7 +3,7 @@
 Before a stop what the cluster's own resources have begun and mounted is left out, as it stops with them; after one that
 has failed `everybody` is named.
 """
-from typing import Collection, List, Sequence, Set
+from typing import Collection, Sequence
 
 from sundog.errors import SundogError
 from sundog.solaris import contract, smf
@@ -20,7 +20,7 @@ RESOURCES = OURS + "resource/*"
 MOST = 5
 
 
-def processes(host: Host, places: Sequence[str], everybody: bool = False) -> List[str]:
+def processes(host: Host, places: Sequence[str], everybody: bool = False) -> list[str]:
     """"process 312 (sh) of ann sits in /tank/home", for each of them. Raises SundogError."""
     found = users.users(host.run, places)
     if found and not everybody:
@@ -35,7 +35,7 @@ def processes(host: Host, places: Sequence[str], everybody: bool = False) -> Lis
     return [*named[:MOST], f"{len(named) - MOST} more processes use it"] if len(named) > MOST + 1 else named
 
 
-def mounts(host: Host, places: Sequence[str], pool: str, everybody: bool = False) -> List[str]:
+def mounts(host: Host, places: Sequence[str], pool: str, everybody: bool = False) -> list[str]:
     """What else is mounted in the places of a pool, or shows them elsewhere. Raises SundogError."""
     within = [one for one in mnttab.mounts(host.run) if one.place not in places and not one.in_zone
               and any(is_below(one.source if one.kind == "lofs" else one.place, place) for place in places)]
@@ -46,7 +46,7 @@ def mounts(host: Host, places: Sequence[str], pool: str, everybody: bool = False
             if (one.kind != "zfs" or one.source.partition("/")[0] not in pools) and one.place not in lower]
 
 
-def volumes(host: Host, pool: str, everybody: bool = False) -> List[str]:
+def volumes(host: Host, pool: str, everybody: bool = False) -> list[str]:
     """The pool's volumes that COMSTAR serves, each with how to end that. Raises SundogError."""
     served = units.of(host.run, pool)
     lists = given(host, "volumes") if served and not everybody else ()
@@ -55,7 +55,7 @@ def volumes(host: Host, pool: str, everybody: bool = False) -> List[str]:
             for volume, unit in served.items() if volume not in ours]
 
 
-def given(host: Host, key: str) -> Set[str]:
+def given(host: Host, key: str) -> set[str]:
     """What the cluster's resources have for a key of cluster.yaml. Raises CommandFailed."""
     try:
         return {decoded(value) for value in smf.each(host.run, f"sundog/{key}", RESOURCES).values()}
@@ -65,12 +65,12 @@ def given(host: Host, key: str) -> Set[str]:
         return set()
 
 
-def below(host: Host, path: str) -> List[str]:
+def below(host: Host, path: str) -> list[str]:
     """The file systems of ZFS that are mounted at a path or below it. Raises SundogError."""
     return [one.place for one in mnttab.mounts(host.run) if one.kind == "zfs" and is_below(one.place, path)]
 
 
-def of_pool(host: Host, pool: str) -> List[str]:
+def of_pool(host: Host, pool: str) -> list[str]:
     """Where a pool is mounted. Not as zfs(8) has it: the mount point of what a zone was given is one within that zone,
     and the host may have a place of that name, as /export/home. Raises SundogError."""
     return [one.place for one in mnttab.mounts(host.run)

@@ -4,7 +4,7 @@ Every parameter of a type is written on each instance, empty where it is absent,
 dependency group: so a change is only ever setprop, and nothing has to be known of what was there but the names of the
 instance and of its property groups. layout.py gives the batches to the host.
 """
-from typing import AbstractSet, Dict, List, Mapping, NamedTuple, Optional, Sequence, Set
+from typing import AbstractSet, Mapping, NamedTuple, Optional, Sequence
 
 from sundog import fmris
 from sundog.config.fields import ZoneName
@@ -39,8 +39,8 @@ class Present(NamedTuple):
 
 class Settings(NamedTuple):
     """Of one instance: its property groups as "NAME TYPE", and the subcommands that set all its properties."""
-    property_groups: List[str]
-    lines: List[str]
+    property_groups: list[str]
+    lines: list[str]
 
 
 def batch(cluster: Cluster, existing: AbstractSet[str], made: Mapping[str, Group] = {}) -> str:
@@ -58,7 +58,7 @@ def batch(cluster: Cluster, existing: AbstractSet[str], made: Mapping[str, Group
 def group_batch(group: Group, present: Present, made_from: Optional[Group] = None) -> str:
     """The part of `batch` for one group."""
     before = settings(made_from) if made_from is not None else {}
-    lines: List[str] = []
+    lines: list[str] = []
     for fmri, wanted in settings(group).items():
         if fmri not in present.instances:
             service, _, name = fmri.rpartition(":")
@@ -77,11 +77,11 @@ def group_batch(group: Group, present: Present, made_from: Optional[Group] = Non
     return "".join(line + "\n" for line in lines)
 
 
-def _rewritten(wanted: Settings, property_groups: AbstractSet[str]) -> List[str]:
+def _rewritten(wanted: Settings, property_groups: AbstractSet[str]) -> list[str]:
     return [*(f"addpg {one}" for one in wanted.property_groups if one.split()[0] not in property_groups), *wanted.lines]
 
 
-def _finished(fmri: str) -> List[str]:
+def _finished(fmri: str) -> list[str]:
     """These come last: svc.startd takes the instance up at once, and puts it in maintenance if `needs` is half written.
 
     Solaris also wants general/complete, which illumos ignores.
@@ -89,7 +89,7 @@ def _finished(fmri: str) -> List[str]:
     return [f"setprop general/complete = astring: {quoted(fmri)}", "setprop general/enabled = boolean: false"]
 
 
-def settings(group: Group) -> Dict[str, Settings]:
+def settings(group: Group) -> dict[str, Settings]:
     """By FMRI, for each instance of the group."""
     found = {}
     allowed = authorisation(group_authorisations(group.name, zones_of(group)))
@@ -105,12 +105,12 @@ def settings(group: Group) -> Dict[str, Settings]:
     return {**found, group.instance: Settings(common.property_groups, [*common.lines, allowed])}
 
 
-def of_group(group: Group) -> List[str]:
+def of_group(group: Group) -> list[str]:
     """The FMRIs of its instances."""
     return [*(one.instance(group.name) for one in group.resources), group.instance]
 
 
-def types_of(group: Group) -> Set[str]:
+def types_of(group: Group) -> set[str]:
     """The types of its instances; "group" is that of its own."""
     return {"group", *(one.type for one in group.resources)}
 
@@ -132,7 +132,7 @@ def service_batch(type_name: str) -> str:
     return "".join(line + "\n" for line in lines)
 
 
-def zones_of(group: Group) -> List[str]:
+def zones_of(group: Group) -> list[str]:
     """The names of the zones that the group boots."""
     return [value for resource in group.resources for value in resource.params
             if isinstance(value, ZoneName) and value.exclusive]
@@ -162,7 +162,7 @@ def time_limits(cluster: Cluster, factors: Mapping[str, float]) -> str:
     return "".join(line + "\n" for line in lines)
 
 
-def _own_limits_s(resource: Resource) -> Dict[str, int]:
+def _own_limits_s(resource: Resource) -> dict[str, int]:
     """By method, the time limits that its instance has in place of its service's."""
     own = hook(resource.type, "in_smf")
     groups = own(resource.params) if own is not None else {}
@@ -170,7 +170,7 @@ def _own_limits_s(resource: Resource) -> Dict[str, int]:
     return {method: int(limit.removeprefix("count: ")) for method, limit in limits.items() if limit}
 
 
-def running(run: Run) -> List[str]:
+def running(run: Run) -> list[str]:
     """The names of the groups that run on this host, or are about to. Raises CommandFailed."""
     found = smf.states(run, f"{GROUPS}*")
     return sorted(fmri[len(GROUPS):] for fmri, seen in found.items()
@@ -191,7 +191,7 @@ def names(type_name: str) -> Sequence[str]:
     return tuple(module(type_name).Params.__annotations__)
 
 
-def needed(group: Group, resource: Resource) -> List[str]:
+def needed(group: Group, resource: Resource) -> list[str]:
     by_name = {one.name: one.instance(group.name) for one in group.resources}
     return [by_name[name] for name in resource.needs]
 

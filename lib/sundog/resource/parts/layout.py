@@ -6,7 +6,7 @@ each group gets a batch of its own: a group that SMF refuses does not cost the o
 import contextlib
 import hashlib
 from dataclasses import replace
-from typing import Dict, Iterable, List, Mapping, Sequence, Set
+from typing import Iterable, Mapping, Sequence
 
 from sundog import fmris
 from sundog.config.model import Cluster, Group
@@ -23,7 +23,7 @@ class LayoutFailed(SundogError):
     """`causes`: group -> why its instances do not match the configuration. Those of all other groups do."""
 
     def __init__(self, causes: Mapping[str, str]) -> None:
-        groups: Dict[str, List[str]] = {}
+        groups: dict[str, list[str]] = {}
         for name, cause in causes.items():
             groups.setdefault(cause, []).append(name)
         super().__init__("; ".join(f"cannot set up the SMF instances of {', '.join(names)}: {cause}"
@@ -35,8 +35,8 @@ class Layout:
     """What one run of the coordinator has written to SMF. Its first `apply` writes everything."""
 
     def __init__(self) -> None:
-        self._made: Dict[str, Group] = {}               # what the instances were made from, where that is certain
-        self._services: Set[str] = set()                # types whose service has this release's methods
+        self._made: dict[str, Group] = {}               # what the instances were made from, where that is certain
+        self._services: set[str] = set()                # types whose service has this release's methods
         self._factors: Mapping[str, float] = {}
 
     def apply(self, run: Run, cluster: Cluster) -> None:
@@ -62,7 +62,7 @@ class Layout:
                    if all(fmri in states for fmri in instances.of_group(group))}
         smf.configure(run, instances.time_limits(replace(cluster, groups=present), factors))
 
-    def _write_all(self, run: Run, cluster: Cluster, groups: Sequence[Group]) -> Dict[str, str]:
+    def _write_all(self, run: Run, cluster: Cluster, groups: Sequence[Group]) -> dict[str, str]:
         """Group -> why its batch failed. Raises SundogError if SMF does not answer."""
         states = smf.states(run, *OURS)
         try:
@@ -83,7 +83,7 @@ class Layout:
                 causes[name] = _cause(error)
         return causes
 
-    def _write(self, run: Run, groups: Sequence[Group], states: Mapping[str, smf.Seen], obsolete: Set[str]) -> None:
+    def _write(self, run: Run, groups: Sequence[Group], states: Mapping[str, smf.Seen], obsolete: set[str]) -> None:
         made = {group.name: self._made.pop(group.name) for group in groups if group.name in self._made}
         known = {fmri for group in made.values() for fmri in instances.of_group(group) if fmri in states}
         others = [fmri for group in groups for fmri in instances.of_group(group) if fmri not in known]
@@ -123,10 +123,10 @@ def _group_batch(group: Group, present: instances.Present, made: Mapping[str, Gr
         raise defect(" or ".join(sorted({one.type for one in group.resources})), error) from error
 
 
-def _obsolete(cluster: Cluster, existing: Iterable[str]) -> Dict[str, Set[str]]:
+def _obsolete(cluster: Cluster, existing: Iterable[str]) -> dict[str, set[str]]:
     """The instances that the configuration does not have, by the group that they belonged to."""
     wanted = {fmri for group in cluster.groups.values() for fmri in instances.of_group(group)}
-    found: Dict[str, Set[str]] = {}
+    found: dict[str, set[str]] = {}
     for fmri in set(existing) - wanted:
         found.setdefault(fmris.parts(fmri)[1] or fmri.rpartition(":")[2], set()).add(fmri)
     return dict(sorted(found.items()))

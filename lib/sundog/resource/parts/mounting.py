@@ -6,7 +6,7 @@ ended in time. df finds that by the device numbers of the table (df.c, devid_mat
 import os
 import re
 import time
-from typing import List, Optional
+from typing import Optional
 
 from sundog.config.fields import Field, TablePath, strangers
 from sundog.errors import ConfigProblem, SundogError
@@ -124,7 +124,7 @@ def busy(host: Host, source: str, place: str, pool: str = "") -> FileSystemBusy:
                           f"end what uses it: fuser -cu {place}")
 
 
-def holders(host: Host, place: str, pool: str = "", everybody: bool = False) -> List[str]:
+def holders(host: Host, place: str, pool: str = "", everybody: bool = False) -> list[str]:
     """Who would hold up the unmount; nobody where nothing is mounted: fuser would name the users of what is above.
 
     `pool`: what is mounted of it below goes along.
@@ -152,7 +152,7 @@ def look(host: Host, source: str, place: str) -> State:
                  warning=f"{source} is more than {FULL - 1} % full: free space on {place}" if full else "")
 
 
-def left_here(host: Host, source: str, place: str) -> List[Problem]:
+def left_here(host: Host, source: str, place: str) -> list[Problem]:
     """What a standby says of its place: it must be free there, and no link."""
     found = there(host, place)
     if found is None:

@@ -1,7 +1,7 @@
 """The places where a pool's file systems are mounted: what is in the way there, and what may be cleared away."""
 import contextlib
 import os
-from typing import AbstractSet, List, Sequence
+from typing import AbstractSet, Sequence
 
 from sundog.errors import ConfigProblem
 from sundog.resource.parts.holding import POOLS
@@ -21,7 +21,7 @@ class PlaceTaken(ConfigProblem):
     """Something is in a place where a file system is to be mounted: it would be hidden, so ZFS refuses."""
 
 
-def complete(run: Run, pool: str) -> List[str]:
+def complete(run: Run, pool: str) -> list[str]:
     """Mount what an import should mount and is not mounted. Returns the names of all such file systems, sorted.
 
     Raises PlaceTaken, CommandFailed.
@@ -38,7 +38,7 @@ def complete(run: Run, pool: str) -> List[str]:
               and _is_clusters(run, pool, one)]
     for place in places:
         refuse_taken(run, pool, place, [*(one.mountpoint for one in systems), *(one.place for one in guests)])
-    moved: List[str] = []
+    moved: list[str] = []
     try:
         for guest in sorted(guests, key=lambda one: one.place, reverse=True):
             zfs.unmount(run, guest.source)
@@ -86,9 +86,9 @@ def refuse_taken(run: Run, pool: str, place: str, own: Sequence[str] = ()) -> No
                          f"{', '.join(things[:SHOWN])}{more}", f"look at it and move it away: ls -la {place}")
 
 
-def contents(place: str, mounted: AbstractSet[str]) -> List[str]:
+def contents(place: str, mounted: AbstractSet[str]) -> list[str]:
     """What is in a folder, without empty folders, traces and what is mounted below it; by the paths within."""
-    found: List[str] = []
+    found: list[str] = []
     for path, folders, files in os.walk(place):
         folders[:] = sorted(name for name in folders if os.path.join(path, name) not in mounted)
         links = [name for name in folders if os.path.islink(os.path.join(path, name))]

@@ -4,7 +4,6 @@ nwamd(8) takes away each address that it does not know (nwamd_ncu_handle_if_stat
 where svc:/network/physical:nwam is enabled; on Solaris 11.4 under every profile but DefaultFixed (netadm(8)).
 """
 import os
-from typing import List
 
 from sundog.kinds import Problem
 from sundog.solaris import smf
@@ -16,7 +15,7 @@ NWAM = "svc:/network/physical:nwam"
 LOOK_S = 30.0
 
 
-def problems(host: Host) -> List[Problem]:
+def problems(host: Host) -> list[Problem]:
     if not os.path.exists(NETADM):
         seen = smf.states(host.run, NWAM).get(NWAM)
         if seen is None or seen.state == smf.DISABLED:

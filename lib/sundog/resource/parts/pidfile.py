@@ -8,7 +8,7 @@ import os
 import re
 import stat
 import time
-from typing import NamedTuple, Optional, Tuple
+from typing import NamedTuple, Optional
 
 from sundog.kinds import CommandStatus
 from sundog.solaris import contract
@@ -25,7 +25,7 @@ class Content(NamedTuple):
     """`pid` is 0 if the file names none, and `problem` says why. `version` changes whenever the file is written."""
     pid: int
     problem: str = ""
-    version: Optional[Tuple[int, int]] = None
+    version: Optional[tuple[int, int]] = None
     has_more: bool = False              # than the number, as PostgreSQL's file has
 
 

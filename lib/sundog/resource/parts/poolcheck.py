@@ -4,7 +4,7 @@ Labels are only read, so nothing is written to a device that is refused.
 """
 import os
 import time
-from typing import List, Mapping, NamedTuple, Sequence
+from typing import Mapping, NamedTuple, Sequence
 
 from sundog.core.group import staleness
 from sundog.core.group.staleness import Label, Verdict
@@ -107,7 +107,7 @@ class PoolCheck:
         """Judge the devices of the imported pool by the record alone. Raises LabelUnreadable, CommandFailed."""
         return staleness.judge(self._record.current, self._in_use())
 
-    def _in_use(self) -> List[Label]:
+    def _in_use(self) -> list[Label]:
         status = poolstatus.of_pools(self._run, [self._pool], zpool.LOOK_S).get(self._pool)
         working = [row.name for row in status.devices if row.state in zpool.WORKING] if status else []
         found = poollabels.of_disks(self._run, working)
@@ -118,7 +118,7 @@ class PoolCheck:
                                   "check that device and its paths: iostat -En; fmadm faulty")
         return labels
 
-    def _own(self, labels: Sequence[Label]) -> List[Label]:
+    def _own(self, labels: Sequence[Label]) -> list[Label]:
         """Without the GUID, as after `sundog group accept`, the record still holds for the devices that it is about."""
         if self._guid:
             return [label for label in labels if label.pool_guid == self._guid]
@@ -145,7 +145,7 @@ class PoolCheck:
             f"'sundog group online {own_group()} --accept-loss'")
 
 
-def disk_names(labels: Sequence[Label]) -> List[str]:
+def disk_names(labels: Sequence[Label]) -> list[str]:
     return [os.path.basename(label.path) for label in labels]
 
 

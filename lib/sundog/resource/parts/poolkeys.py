@@ -3,7 +3,7 @@
 One that is in a file must be so on each host; one that is given by hand is not given at a start.
 """
 import os
-from typing import Dict, Iterator, Mapping
+from typing import Iterator, Mapping
 
 from sundog.kinds import Problem
 from sundog.resource.parts import programs, zoneneeds
@@ -30,7 +30,7 @@ def load(host: Host, pool: str) -> bool:
     return any(one.place != "prompt" for one in lacking)
 
 
-def told(host: Host, pool: str) -> Dict[str, str]:
+def told(host: Host, pool: str) -> dict[str, str]:
     """Where the host itself has those that are in files, if anything in its pool is encrypted. Raises CommandFailed."""
     if not zpool.encrypts(host.run, pool):
         return {}

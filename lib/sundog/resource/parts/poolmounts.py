@@ -10,7 +10,7 @@ less is a warning, since a restart would interrupt the whole group for what an o
 import contextlib
 import json
 import os
-from typing import List, NamedTuple, Optional, Sequence
+from typing import NamedTuple, Optional, Sequence
 
 from sundog.solaris.run import Run
 from sundog.solaris.storage import mnttab, pooldisks, zfs
@@ -20,8 +20,8 @@ SHOWN = 3
 
 class Expected(NamedTuple):
     """The names of the file systems that should be mounted, and the shares that should exist."""
-    mounts: List[str]
-    shares: List[zfs.WantedShare]
+    mounts: list[str]
+    shares: list[zfs.WantedShare]
 
 
 class MountHealth(NamedTuple):

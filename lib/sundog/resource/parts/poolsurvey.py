@@ -4,7 +4,7 @@
 failure is recorded without waiting for any disk.
 """
 import time
-from typing import Callable, Collection, Dict, List, Mapping, NamedTuple, Optional, Tuple
+from typing import Callable, Collection, Mapping, NamedTuple, Optional
 
 from sundog.core.group import staleness
 from sundog.core.group.staleness import DeviceState, Label
@@ -26,7 +26,7 @@ HEALTHY_EACH_S = 30.0
 class Survey(NamedTuple):
     """`current` is empty if no label could be read. `stale` has the names of the devices that are not current."""
     current: Tags
-    stale: Tuple[str, ...]
+    stale: tuple[str, ...]
 
 
 class PoolSurveyor:
@@ -36,10 +36,10 @@ class PoolSurveyor:
         self._run = run
         self._clock = clock
         self.current = current
-        self._labels: Dict[str, Label] = {}
+        self._labels: dict[str, Label] = {}
         self._layout: object = None
-        self._write_errors: Dict[str, str] = {}
-        self._healthy_since: Dict[str, float] = {}
+        self._write_errors: dict[str, str] = {}
+        self._healthy_since: dict[str, float] = {}
         self._due_at = float("-inf")
 
     @property
@@ -71,7 +71,7 @@ class PoolSurveyor:
         self._due_at = now + (0.0 if stale and self.current else HEALTHY_EACH_S)
         return Survey(self.current, stale)
 
-    def _identify(self, status: PoolStatus, working: List[DeviceRow]) -> None:
+    def _identify(self, status: PoolStatus, working: list[DeviceRow]) -> None:
         """Read labels anew when GUIDs may have changed: after a detach, or a replacement under the same name."""
         layout = ([row.name for row in status.devices], "" if "in progress" in status.scan else status.scan)
         if layout != self._layout:
@@ -98,7 +98,7 @@ class PoolSurveyor:
         return kept[:max(present) + 1] if present else self.current
 
 
-def survey_pools(run: Run, surveyors: Mapping[str, PoolSurveyor], forced: Collection[str] = ()) -> Dict[str, Survey]:
+def survey_pools(run: Run, surveyors: Mapping[str, PoolSurveyor], forced: Collection[str] = ()) -> dict[str, Survey]:
     """Check the pools that are unhealthy, due or forced, with at most two `zpool status`. Raises SundogError."""
     is_watching = any(surveyor.current and pool not in forced for pool, surveyor in surveyors.items())
     found = poolstatus.of_unhealthy_pools(run, STATUS_S) if is_watching else {}

@@ -1,5 +1,5 @@
 """What the start of a new or changed resource would refuse, beyond its preflight. Nothing is changed."""
-from typing import Iterator, List, Mapping, NamedTuple, Sequence
+from typing import Iterator, Mapping, NamedTuple, Sequence
 
 from sundog import resource
 from sundog.config.model import Group, Resource
@@ -30,7 +30,7 @@ class Finding(NamedTuple):
     is_adoptable: bool = False
 
 
-def findings(host: Host, plans: Sequence[Planned], files: Mapping[str, str]) -> List[Finding]:
+def findings(host: Host, plans: Sequence[Planned], files: Mapping[str, str]) -> list[Finding]:
     return [one for plan in plans for one in _of(host, plan, files)]
 
 
@@ -49,7 +49,7 @@ def _of(host: Host, plan: Planned, files: Mapping[str, str]) -> Iterator[Finding
         yield from _ask(plan, "conflicts", host, one.params)
 
 
-def _ask(plan: Planned, name: str, *arguments: object) -> List[Finding]:
+def _ask(plan: Planned, name: str, *arguments: object) -> list[Finding]:
     """A check that cannot be made is no evidence of a conflict."""
     one = plan.resource
     is_conflict = name == "conflicts"

@@ -2,7 +2,7 @@
 import contextlib
 import re
 import threading
-from typing import Callable, Dict, List, Mapping, Optional, Sequence, Tuple
+from typing import Callable, Mapping, Optional, Sequence
 
 from sundog import resource
 from sundog.config.model import Group, Resource
@@ -20,8 +20,8 @@ def once(run: Run, over: Callable[[], bool] = never) -> Run:
 
     `over`: nothing is to be found any more; `run` says so itself.
     """
-    answers: Dict[Tuple[str, ...], Done] = {}
-    locks: Dict[Tuple[str, ...], threading.Lock] = {}
+    answers: dict[tuple[str, ...], Done] = {}
+    locks: dict[tuple[str, ...], threading.Lock] = {}
 
     def asked(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
         words = tuple(argv)
@@ -33,9 +33,9 @@ def once(run: Run, over: Callable[[], bool] = never) -> Run:
 
 
 def problems_of(host: Host, group: Group, known: Mapping[str, str] = {},
-                only: Optional[Sequence[Resource]] = None) -> List[Tuple[str, str]]:
+                only: Optional[Sequence[Resource]] = None) -> list[tuple[str, str]]:
     """Each with the name of its resource. `known`: what the cluster tells its things by. `only`: those to be asked."""
-    problems: List[Tuple[str, str]] = []
+    problems: list[tuple[str, str]] = []
     asked = group.resources if only is None else only
     known = {**known, **brought(host, group)} if asked else known
     for one in asked:
@@ -53,9 +53,9 @@ def problems_of(host: Host, group: Group, known: Mapping[str, str] = {},
     return problems
 
 
-def brought(host: Host, group: Group) -> Dict[str, str]:
+def brought(host: Host, group: Group) -> dict[str, str]:
     """What the group's resources would make on this host."""
-    found: Dict[str, str] = {}
+    found: dict[str, str] = {}
     for one in group.resources:
         with contextlib.suppress(Exception):            # its own preflight says what is wrong with it
             brings = resource.hook(one.type, "brings")

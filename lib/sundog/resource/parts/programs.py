@@ -5,7 +5,7 @@ tells the host that runs it; below /usr and the like there is none such.
 """
 import os
 import shlex
-from typing import Dict, Iterable, List, Mapping, Optional
+from typing import Iterable, Mapping, Optional
 
 from sundog.errors import ConfigProblem
 from sundog.kinds import Problem
@@ -24,7 +24,7 @@ def thing(program: str) -> str:
     return f"program {program}"
 
 
-def of(commands: Iterable[Optional[str]]) -> List[str]:
+def of(commands: Iterable[Optional[str]]) -> list[str]:
     found = (_first_program(command) for command in commands if command)
     return list(dict.fromkeys(program for program in found if program))
 
@@ -41,7 +41,7 @@ def _first_program(command: str) -> Optional[str]:
     return word if word and _EXPANDED.isdisjoint(word) else None
 
 
-def told(host: Host, commands: Iterable[Optional[str]]) -> Dict[str, str]:
+def told(host: Host, commands: Iterable[Optional[str]]) -> dict[str, str]:
     """Where those are that could be anywhere, on the host that runs them. Raises CommandFailed."""
     programs = [one for one in of(commands) if not one.startswith(SYSTEM)]
     own = zoneneeds.own(host, [os.path.realpath(one) for one in programs])
@@ -63,7 +63,7 @@ def _missing(program: str) -> Problem:
                    "install it here as well, or keep it on the group's pool")
 
 
-def problems(commands: Iterable[Optional[str]], known: Mapping[str, str]) -> List[Problem]:
+def problems(commands: Iterable[Optional[str]], known: Mapping[str, str]) -> list[Problem]:
     """Those that this host lacks and that no pool will bring."""
     return [_missing(one) for one in of(commands)
             if (one.startswith(SYSTEM) or known.get(thing(one)) == OWN) and not os.path.exists(one)]

@@ -6,7 +6,7 @@ of the backup. `sundog group accept` ends that for a group.
 """
 import contextlib
 import os
-from typing import Dict, Iterable, List, Mapping, Sequence
+from typing import Iterable, Mapping, Sequence
 
 from sundog.config.install import sync_directory, write_whole
 from sundog.errors import ConfigProblem
@@ -32,7 +32,7 @@ def record(pools: Mapping[str, str]) -> None:
         write_whole(os.path.join(FOLDER, os.path.basename(pool)), guid.encode())
 
 
-def pending() -> Dict[str, str]:
+def pending() -> dict[str, str]:
     """Name -> GUID, which is "" if the backup had none. Raises OSError."""
     found = {}
     for pool in os.listdir(FOLDER) if os.path.isdir(FOLDER) else ():
@@ -74,7 +74,7 @@ def checked_permit(host: Host, pool: str, permit: Permit) -> Permit:
     return permit._replace(force=False, known={**permit.known, f"pool {pool}": guid} if guid else permit.known)
 
 
-def problems(pool: str, listed: Sequence[zpool.Importable], known: Mapping[str, str]) -> List[Problem]:
+def problems(pool: str, listed: Sequence[zpool.Importable], known: Mapping[str, str]) -> list[Problem]:
     """Why a pending pool is not imported, by what `zpool import` lists."""
     named = [one for one in listed if one.name == pool]
     if not named or not is_pending(pool, known):

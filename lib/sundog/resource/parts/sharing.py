@@ -1,7 +1,7 @@
 """What the types that share have in common: the folder, the row in sharetab(5), the service that answers clients."""
 import contextlib
 import os
-from typing import List, Optional
+from typing import Optional
 
 from sundog.config.fields import Field, Fmri, TablePath, strangers
 from sundog.errors import ConfigProblem
@@ -63,7 +63,7 @@ def look(host: Host, kind: str, server: str, place: str, name: str = "") -> Stat
     return state if state.condition is not Condition.ONLINE else state._replace(detail=f"{place} is shared")
 
 
-def lacking(host: Host, server: str, package: str) -> List[Problem]:
+def lacking(host: Host, server: str, package: str) -> list[Problem]:
     """Has this host the server, and is it well? It need not run: a start switches it on."""
     seen = smf.states(host.run, server).get(server)
     if seen is None:

@@ -6,7 +6,6 @@ was started, and the health check compares that.
 """
 import contextlib
 import os
-from typing import List
 
 from sundog.solaris import smf
 from sundog.solaris.log import log
@@ -76,7 +75,7 @@ def withdraw(run: Run, place: str, name: str) -> None:
         raise
 
 
-def nested_with(run: Run, place: str) -> List[shares.Share]:
+def nested_with(run: Run, place: str) -> list[shares.Share]:
     """The cluster's active SMB shares above or below a folder, with their names. Raises CommandFailed."""
     paths, names, options = (smf.each(run, f"sundog/{key}", INSTANCES) for key in ("path", "name", "options"))
     ours = [shares.Share(decoded(path), decoded(names.get(fmri, "")), "smb", decoded(options.get(fmri, "")))

@@ -4,7 +4,7 @@ Shared: an address belongs to one zone, which must be up, and goes with it when 
 Exclusive: the zone's own configuration has the address; the kernel brings it up and announces it as the zone boots.
 """
 import time
-from typing import List, Mapping, Optional, Sequence
+from typing import Mapping, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.kinds import MOVE, RESTART, Condition, State
@@ -58,7 +58,7 @@ def will_be_alone(host: Host, zone: str, known: Mapping[str, str]) -> bool:
     return known[stack(zone)].startswith("excl") if stack(zone) in known else alone(host, zone)
 
 
-def addresses(host: Host, zone: str) -> List[AddressObject]:
+def addresses(host: Host, zone: str) -> list[AddressObject]:
     """Those that a running zone sees. Raises CommandFailed."""
     def inside(argv: Sequence[str], *, timeout_s: float, input: Optional[str] = None) -> Done:
         return host.run([ZLOGIN, zone, *argv], timeout_s=timeout_s)

@@ -3,7 +3,7 @@ import os
 import re
 import shlex
 import unicodedata
-from typing import Dict, Iterator, List, Optional, Sequence, Tuple
+from typing import Iterator, Optional, Sequence
 
 from sundog.config.zone_description import ZoneDescription
 from sundog.kinds import Problem
@@ -27,7 +27,7 @@ class ZoneFile(ZoneDescription):
     """A file of zonecfg(8) subcommands."""
 
     @classmethod
-    def remarks(cls, text: str) -> Sequence[Tuple[str, str]]:
+    def remarks(cls, text: str) -> Sequence[tuple[str, str]]:
         """What its brand cannot do, or wants of the file."""
         name = settings(text).get("brand", "")
         found = [(f"a zone of brand {name}: {what}", remedy) for what, remedy in brand(name).cannot]
@@ -48,7 +48,7 @@ class ZoneFile(ZoneDescription):
         return found
 
     @classmethod
-    def refusals(cls, text: str) -> Sequence[Tuple[str, str]]:
+    def refusals(cls, text: str) -> Sequence[tuple[str, str]]:
         found = mistakes(text)
         if zoneparent.is_checked_by(settings(text).get("brand", "")) and is_in_root_directory(text):
             found.append((ROOT_PARENT, zoneparent.REMEDY))
@@ -87,7 +87,7 @@ class ZoneFile(ZoneDescription):
         return links(text)
 
 
-def mistakes(text: str) -> List[Tuple[str, str]]:
+def mistakes(text: str) -> list[tuple[str, str]]:
     """Why no host would make a zone of the cluster from this file, each with its remedy."""
     words = [word for word, _ in subcommands(text) if word]
     if not words:
@@ -125,7 +125,7 @@ def normalized(text: str) -> str:
     return text if text.endswith("\n") or not text else text + "\n"
 
 
-def invisible_characters(text: str) -> Iterator[Tuple[int, str]]:
+def invisible_characters(text: str) -> Iterator[tuple[int, str]]:
     """The first one of each line, outside quotes and comments: text copied from a web page has no-break spaces."""
     for number, line in enumerate(normalized(text).split("\n"), 1):
         bare = "".join(line.split('"')[::2]).partition("#")[0]
@@ -134,7 +134,7 @@ def invisible_characters(text: str) -> Iterator[Tuple[int, str]]:
             yield number, found[0]
 
 
-def subcommands(text: str) -> Iterator[Tuple[str, str]]:
+def subcommands(text: str) -> Iterator[tuple[str, str]]:
     """(word, the rest) of each. A ';' ends one as a line does, but not in quotes or a comment (zonecfg_lex.l)."""
     for line in normalized(text).split("\n"):
         parts = line.split('"')
@@ -146,12 +146,12 @@ def subcommands(text: str) -> Iterator[Tuple[str, str]]:
             yield word, rest.strip()
 
 
-def settings(text: str) -> Dict[str, str]:
+def settings(text: str) -> dict[str, str]:
     """The zone's own properties, not those of its resources: `set brand=sparse`; several may share a line with ';'.
 
     A template brings the brand that it is named for: `create -t sparse`, `create -t SYSsolaris-kz`.
     """
-    found: Dict[str, str] = {}
+    found: dict[str, str] = {}
     within = False
     for word, rest in subcommands(text):
         if word == "create" and _template_option(rest) in BRAND_TEMPLATES:
@@ -183,9 +183,9 @@ def is_in_root_directory(text: str) -> bool:
     return zoneparent.parent(settings(text).get("zonepath", "")) == "/"
 
 
-def parts(text: str) -> Iterator[Tuple[str, Dict[str, str]]]:
+def parts(text: str) -> Iterator[tuple[str, dict[str, str]]]:
     """What the zone is given: its kind (net, fs, device, …) and properties."""
-    inner: Dict[str, str] = {}
+    inner: dict[str, str] = {}
     kind = ""
     for word, rest in subcommands(text):
         if word in ("add", "select") and not kind:      # within one, `add options` begins no other
@@ -202,7 +202,7 @@ def parts(text: str) -> Iterator[Tuple[str, Dict[str, str]]]:
             kind = ""
 
 
-def places(text: str) -> List[str]:
+def places(text: str) -> list[str]:
     """Paths of the host that the zone is given: folders and disks mounted in it, and devices that are named whole."""
     named = [one.get("match", "") if kind == "device" else one.get("special", "") for kind, one in parts(text)
              if kind == "device" or kind == "fs" and one.get("type") != "zfs"]
@@ -210,27 +210,27 @@ def places(text: str) -> List[str]:
             and not set(place) & set(" *?[")]
 
 
-def datasets(text: str) -> List[str]:
+def datasets(text: str) -> list[str]:
     """File systems of ZFS that it is given."""
     named = [one.get("name", "") if kind == "dataset" else one.get("special", "") for kind, one in parts(text)
              if kind == "dataset" or kind == "fs" and one.get("type") == "zfs"]
     return [name for name in named if name and not set(name) & set(" *?[")]
 
 
-def links(text: str) -> List[str]:
+def links(text: str) -> list[str]:
     """Links and interfaces of the host that its network is made on. OmniOS makes a VNIC itself on its `global-nic`."""
     found = [one.get("global-nic") or one.get("physical") if kind == "net" else one.get("lower-link")
              for kind, one in parts(text) if kind in ("net", "anet")]
     return [name for name in found if name and name != "auto"]
 
 
-def borrowed_links(text: str) -> List[str]:
+def borrowed_links(text: str) -> list[str]:
     """Links of the host that a zone with its own IP stack takes for itself while it runs."""
     nets = [one for kind, one in parts(text) if kind == "net"] if ip_type(text) == "exclusive" else []
     return [one["physical"] for one in nets if one.get("physical") and not one.get("global-nic")]
 
 
-def on_demand_vnics(text: str) -> List[str]:
+def on_demand_vnics(text: str) -> list[str]:
     """The VNICs that the brand makes at a boot: `physical` of each `net` with `global-nic` and without `address`."""
     return [one["physical"] for kind, one in parts(text)
             if kind == "net" and one.get("global-nic") and one.get("physical") and not one.get("address")]
@@ -243,7 +243,7 @@ def ip_type(text: str) -> str:
     return settings(text).get("ip-type", "exclusive" if own or template(text) in BRAND_TEMPLATES else "")
 
 
-def admins(text: str) -> List[Dict[str, str]]:
+def admins(text: str) -> list[dict[str, str]]:
     """Who is given authorisations for the zone, and which."""
     return [one for kind, one in parts(text) if kind == "admin"]
 

@@ -1,6 +1,6 @@
 """What a zone needs of a host beside its pool, as told by the one where it runs: its release, and paths of the host."""
 import os
-from typing import Iterator, List, Mapping, Optional, Sequence, Tuple
+from typing import Iterator, Mapping, Optional, Sequence
 
 from sundog.kinds import Problem, accept
 from sundog.resource.parts import holding, zonefile, zoneparent
@@ -30,7 +30,7 @@ def told(host: Host, found: Zone, text: str) -> str:
     return " ".join([version, *list(needs)[:MOST]])
 
 
-def own(host: Host, places: Sequence[str]) -> List[str]:
+def own(host: Host, places: Sequence[str]) -> list[str]:
     """Those that are the host's own. Raises CommandFailed.
 
     Not those on another pool than its root's, which may move as well, on a server, or on what a resource mounts.
@@ -39,7 +39,7 @@ def own(host: Host, places: Sequence[str]) -> List[str]:
         return []
     mounts = mnttab.mounts(host.run)
 
-    def over(place: str) -> Tuple[str, str, str]:
+    def over(place: str) -> tuple[str, str, str]:
         """Place, kind and pool of the file system that has it."""
         found = [one for one in mounts if one.place == "/" or is_below(place, one.place)]
         top = max(reversed(found), key=lambda one: len(one.place), default=mnttab.Mount("", "/", ""))
@@ -50,7 +50,7 @@ def own(host: Host, places: Sequence[str]) -> List[str]:
     return [place for place in local if over(place)[0] not in moving]
 
 
-def own_datasets(host: Host, names: Sequence[str]) -> List[str]:
+def own_datasets(host: Host, names: Sequence[str]) -> list[str]:
     """Those of the pool that the host itself is on, which no group takes along."""
     root = next((one.source for one in mnttab.mounts(host.run) if one.place == "/" and one.kind == "zfs"), "") \
         if names else ""

@@ -4,7 +4,7 @@ They are persistent and only a halt deletes them, so a host that crashed with th
 Frames for the MAC address of a local VNIC never reach the wire: while it exists, this host and its other zones cannot
 reach the zone on the host that has taken over.
 """
-from typing import Iterator, List, Sequence
+from typing import Iterator, Sequence
 
 from sundog.errors import SundogError
 from sundog.kinds import Problem
@@ -15,7 +15,7 @@ from sundog.solaris.net import dladm
 from sundog.solaris.zone import zones
 
 
-def existing(host: Host, zone: str, texts: Sequence[str]) -> List[str]:
+def existing(host: Host, zone: str, texts: Sequence[str]) -> list[str]:
     """Those on this host that one of the zone files names, or the host's own configuration. Raises CommandFailed."""
     if "global-nic" in zones.saved_xml(zone):
         texts = [*texts, zones.exported(host.run, zone)]

@@ -1,9 +1,8 @@
 """IP addresses as numbers, without the import time of the module ipaddress."""
 import socket
-from typing import Tuple
 
 
-def numeric(address: str) -> Tuple[int, int]:
+def numeric(address: str) -> tuple[int, int]:
     """Family and value of an address; (0, 0) for what is neither IPv4 nor IPv6, as an address yet to be got."""
     family = socket.AF_INET6 if ":" in address else socket.AF_INET
     try:

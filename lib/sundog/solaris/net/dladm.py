@@ -1,5 +1,4 @@
 """Data links through dladm(8): physical ones, VNICs, aggregations, etherstubs."""
-from typing import Set
 
 from sundog.solaris.columns import fields
 from sundog.solaris.run import CommandFailed, Run
@@ -8,12 +7,12 @@ DLADM = "/usr/sbin/dladm"
 LOOK_S = 30.0
 
 
-def links(run: Run) -> Set[str]:
+def links(run: Run) -> set[str]:
     """Their names. Raises CommandFailed."""
     return _names(run, "show-link")
 
 
-def vnics(run: Run) -> Set[str]:
+def vnics(run: Run) -> set[str]:
     """The names of the VNICs among them. Raises CommandFailed."""
     return _names(run, "show-vnic")
 
@@ -25,7 +24,7 @@ def delete_vnic(run: Run, name: str) -> None:
         raise CommandFailed(done)
 
 
-def _names(run: Run, subcommand: str) -> Set[str]:
+def _names(run: Run, subcommand: str) -> set[str]:
     done = run([DLADM, subcommand, "-p", "-o", "link"], timeout_s=LOOK_S)
     if not done.ok:
         raise CommandFailed(done)

@@ -1,6 +1,6 @@
 """IP addresses and interfaces through ipadm(8). Addresses are only ever made temporary (-t)."""
 from functools import lru_cache
-from typing import Dict, List, NamedTuple
+from typing import NamedTuple
 
 from sundog.errors import SundogError
 from sundog.solaris.columns import fields
@@ -47,7 +47,7 @@ class AddressObject(NamedTuple):
         return self.cidr.partition("->")[0].partition("/")[0].partition("%")[0]
 
 
-def addresses(run: Run, *names: str) -> List[AddressObject]:
+def addresses(run: Run, *names: str) -> list[AddressObject]:
     """All address objects, or those named. Raises CommandFailed; an unknown name gives none."""
     done = run([IPADM, "show-addr", "-p", "-o", "addrobj,type,state,addr", *names], timeout_s=PATIENCE_S)
     if not done.ok:
@@ -58,11 +58,11 @@ def addresses(run: Run, *names: str) -> List[AddressObject]:
 
 
 @lru_cache(2)                           # a monitor reads one answer for each of hundreds of addresses
-def _listed(text: str) -> List[AddressObject]:
+def _listed(text: str) -> list[AddressObject]:
     return [AddressObject(*(fields(line) + [""] * 4)[:4]) for line in text.splitlines() if line]
 
 
-def interfaces(run: Run) -> Dict[str, str]:
+def interfaces(run: Run) -> dict[str, str]:
     """IP interface -> state (ok, down, failed, …). Raises CommandFailed."""
     done = run([IPADM, "show-if", "-p", "-o", "ifname,state"], timeout_s=PATIENCE_S)
     if not done.ok:
@@ -116,7 +116,7 @@ def up_address(run: Run, name: str, again: bool = False) -> None:
         raise CommandFailed(done)
 
 
-def zones_of(run: Run) -> Dict[str, str]:
+def zones_of(run: Run) -> dict[str, str]:
     """Address object -> the zone that it is in. Raises CommandFailed."""
     done = run([IPADM, "show-addrprop", "-c", "-o", "addrobj,current", "-p", "zone"], timeout_s=PATIENCE_S)
     if not done.ok:
@@ -124,12 +124,12 @@ def zones_of(run: Run) -> Dict[str, str]:
     return {row[0]: row[1] for row in map(fields, done.out.splitlines()) if len(row) == 2}
 
 
-def groups(run: Run) -> Dict[str, str]:
+def groups(run: Run) -> dict[str, str]:
     """Interface -> the interface of the IPMP group that it is in; of a host without IPMP nothing."""
     return {name: group for group, names in members(run).items() for name in names}
 
 
-def members(run: Run) -> Dict[str, List[str]]:
+def members(run: Run) -> dict[str, list[str]]:
     """IPMP group -> its interfaces: the active ones first, then those in reserve, then the unusable (ipmpstat(8))."""
     done = run(GROUPS, timeout_s=PATIENCE_S)
     rows = [fields(line) for line in done.out.splitlines() if line] if done.ok else []

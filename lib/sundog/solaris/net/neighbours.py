@@ -9,7 +9,7 @@ import os
 import socket
 import struct
 import time
-from typing import Any, Callable, List, Optional, Sequence, Tuple
+from typing import Any, Callable, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.folders import make_folder
@@ -33,7 +33,7 @@ ASK_EACH_S = 20.0
 AFTER_ANSWER_S = 300.0
 
 #: The sender's address on the link, and what it sent.
-Heard = Tuple[bytes, bytes]
+Heard = tuple[bytes, bytes]
 
 
 class Dlpi:
@@ -92,13 +92,13 @@ def wire(interface: str, kind: int) -> Any:
     return Dlpi(interface, kind, ctypes.CDLL("libdlpi.so.1", use_errno=True))
 
 
-def answering(run: Run, interface: str, address: str, most: int = 2, source: str = "") -> List[str]:
+def answering(run: Run, interface: str, address: str, most: int = 2, source: str = "") -> list[str]:
     """As `rivals`, on any IP interface: that of an IPMP group is no link, so a member asks. Raises SundogError too."""
     link, *beside = ipadm.members(run).get(interface) or [interface]
     return rivals(link, address, connect=wire, most=most, source=source, beside=beside)
 
 
-def macs(links: Sequence[str], connect: Callable[[str, int], Any]) -> List[bytes]:
+def macs(links: Sequence[str], connect: Callable[[str, int], Any]) -> list[bytes]:
     """Of this host's links. One that cannot be opened does not answer either."""
     found = []
     for link in links:
@@ -108,7 +108,7 @@ def macs(links: Sequence[str], connect: Callable[[str, int], Any]) -> List[bytes
 
 
 def rivals(interface: str, address: str, connect: Callable[[str, int], Any] = wire, most: int = 2,
-           source: str = "", beside: Sequence[str] = ()) -> List[str]:
+           source: str = "", beside: Sequence[str] = ()) -> list[str]:
     """The MAC addresses of up to `most` other machines that answer for it, as arp(8) writes them. Raises OSError.
 
     `beside`: this host's other links in that network.
@@ -128,7 +128,7 @@ def rivals(interface: str, address: str, connect: Callable[[str, int], Any] = wi
             line.send(BROADCAST, struct.pack("!HHBBH6s4s6x4s", 1, 0x0800, 6, 4, REQUEST, line.mac, own, raw))
         else:
             line.send(b"\x33\x33\xff" + raw[13:], solicitation(raw, own, line.mac))
-        found: List[str] = []
+        found: list[str] = []
         until = time.monotonic() + PATIENCE_S
         while len(found) < most and (left_s := until - time.monotonic()) > 0:
             heard = line.receive(left_s)

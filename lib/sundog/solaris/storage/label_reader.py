@@ -13,7 +13,7 @@ import struct
 import sys
 import threading
 from binascii import crc32
-from typing import Any, Dict, Iterator, List, Optional, Sequence, Tuple
+from typing import Any, Iterator, Optional, Sequence
 
 LABEL_SIZE = 256 * 1024
 CONFIG_AT = 16 * 1024
@@ -31,16 +31,16 @@ THREADS = 32
 _ROOT_POINTER = slice(40, 168)          # of an uberblock
 _SLICE = re.compile(r"[sp]\d+$")
 
-Pairs = Dict[str, Any]
+Pairs = dict[str, Any]
 
 
-def unpack_string(data: bytes, at: int) -> Tuple[str, int]:
+def unpack_string(data: bytes, at: int) -> tuple[str, int]:
     """The string, and the offset behind it."""
     length, = struct.unpack_from(">I", data, at)
     return data[at + 4:at + 4 + length].decode("utf-8", "replace"), at + 4 + (length + 3) // 4 * 4
 
 
-def unpack_pairs(data: bytes, at: int) -> Tuple[Pairs, int]:
+def unpack_pairs(data: bytes, at: int) -> tuple[Pairs, int]:
     """A name-value list, and the offset behind it. Pairs of other types are skipped. Raises struct.error."""
     pairs: Pairs = {}
     at += 8                             # version and flags
@@ -66,7 +66,7 @@ def unpack_pairs(data: bytes, at: int) -> Tuple[Pairs, int]:
                 pairs[name].append(item)
 
 
-def tree_of(vdev: Pairs) -> List[Any]:
+def tree_of(vdev: Pairs) -> list[Any]:
     """[GUID, children, parity]"""
     return [vdev["guid"], [tree_of(child) for child in vdev.get("children", ())], vdev.get("nparity", 0)]
 
@@ -85,7 +85,7 @@ def config_of(label: bytes) -> Optional[Pairs]:
         return None
 
 
-def uberblocks_of(label: bytes) -> Iterator[Tuple[int, int, int]]:
+def uberblocks_of(label: bytes) -> Iterator[tuple[int, int, int]]:
     """Transaction group, checksum of the root pointer, and time. Each has the byte order of its writer."""
     for at in range(UBERBLOCKS_AT, LABEL_SIZE, UBERBLOCK_STEP):
         for order in "<>":
@@ -112,9 +112,9 @@ def read_device(path: str) -> Optional[Pairs]:
             "uberblocks": sorted(one[:2] for one in uberblocks), "written_at": max(uberblocks, default=(0, 0, 0))[2]}
 
 
-def by_disk(paths: Sequence[str]) -> List[List[str]]:
+def by_disk(paths: Sequence[str]) -> list[list[str]]:
     """The devices, with the slices of one disk together: a disk that hangs then holds up one thread only."""
-    disks: Dict[str, List[str]] = {}
+    disks: dict[str, list[str]] = {}
     for path in paths:
         for device in [f"{path}/{name}" for name in sorted(os.listdir(path))] if os.path.isdir(path) else [path]:
             disks.setdefault(_SLICE.sub("", device), []).append(device)

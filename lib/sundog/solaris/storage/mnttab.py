@@ -1,6 +1,6 @@
 """What is mounted on this host, by mount(8). It reads mnttab(5) alone, and touches no file system."""
 import re
-from typing import List, NamedTuple
+from typing import NamedTuple
 
 from sundog.solaris.run import CommandFailed, Run
 
@@ -17,7 +17,7 @@ class Mount(NamedTuple):
     in_zone: bool = False               # it came with a zone, and goes with it
 
 
-def mounts(run: Run) -> List[Mount]:
+def mounts(run: Run) -> list[Mount]:
     """In the order in which they were mounted. Raises CommandFailed."""
     done = run([MOUNT, "-p"], timeout_s=LOOK_S)
     if not done.ok:

@@ -7,7 +7,7 @@ import contextlib
 import os
 import re
 import time
-from typing import Iterable, List, Sequence
+from typing import Iterable, Sequence
 
 from sundog.solaris.run import Run
 from sundog.solaris.storage.zpool import ZPOOL, Importable, listing, serving
@@ -52,12 +52,12 @@ def link(guid: str, disks: Iterable[str]) -> str:
     return path
 
 
-def linked(path: str) -> List[str]:
+def linked(path: str) -> list[str]:
     """The devices in a pool's folder."""
     return _names(path)
 
 
-def raw_paths(disk: str) -> List[str]:
+def raw_paths(disk: str) -> list[str]:
     """Where the labels of a device may be that zpool calls so. A whole disk has them in slice 1 if it can boot."""
     if disk.startswith("/") and not disk.startswith((f"{FOLDER}/", f"{DISKS}/")):
         return [disk]
@@ -123,7 +123,7 @@ def mounts_are_old(guid: str) -> bool:
 
 
 def note_mounts(guid: str, places: Iterable[str]) -> None:
-    upper: List[str] = []
+    upper: list[str] = []
     for place in sorted(places):
         if not any(is_below(place, one) for one in upper):
             upper.append(place)
@@ -137,7 +137,7 @@ def is_below(place: str, other: str) -> bool:
     return f"{place}/".startswith(f"{other.rstrip('/')}/")
 
 
-def _names(path: str) -> List[str]:
+def _names(path: str) -> list[str]:
     try:
         return sorted(os.listdir(path))
     except OSError:
@@ -153,7 +153,7 @@ def _age_s(path: str) -> float:
     return age_s if age_s >= 0 else float("inf")
 
 
-def _lines(path: str) -> List[str]:
+def _lines(path: str) -> list[str]:
     try:
         with open(path, encoding="utf-8") as file:
             return file.read().splitlines()

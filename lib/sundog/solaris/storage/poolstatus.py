@@ -1,6 +1,6 @@
 """The devices of imported pools, as `zpool status` shows them."""
 import re
-from typing import Dict, List, NamedTuple, Sequence, Tuple
+from typing import NamedTuple, Sequence
 
 from sundog.solaris.run import CommandFailed, Run
 from sundog.solaris.storage.zpool import SUSPENDED_MESSAGE, ZPOOL
@@ -21,7 +21,7 @@ class DeviceRow(NamedTuple):
 
 
 class PoolStatus(NamedTuple):
-    devices: Tuple[DeviceRow, ...]
+    devices: tuple[DeviceRow, ...]
     is_redundant: bool                  # it has a mirror, a raidz, a spare in use or a replacement under way
     is_suspended: bool
     scan: str                           # the first line about the last scrub or resilver
@@ -32,17 +32,17 @@ class PoolStatus(NamedTuple):
         return self.scan.startswith("resilver in progress") or _FAILED_RESILVER.match(self.scan) is not None
 
 
-def of_pools(run: Run, pools: Sequence[str], timeout_s: float) -> Dict[str, PoolStatus]:
+def of_pools(run: Run, pools: Sequence[str], timeout_s: float) -> dict[str, PoolStatus]:
     """By name, without those that are not imported. Raises CommandFailed."""
     return _ask(run, pools, timeout_s)
 
 
-def of_unhealthy_pools(run: Run, timeout_s: float) -> Dict[str, PoolStatus]:
+def of_unhealthy_pools(run: Run, timeout_s: float) -> dict[str, PoolStatus]:
     """This opens no disk of a healthy pool. Raises CommandFailed."""
     return _ask(run, ["-x"], timeout_s)
 
 
-def _ask(run: Run, words: Sequence[str], timeout_s: float) -> Dict[str, PoolStatus]:
+def _ask(run: Run, words: Sequence[str], timeout_s: float) -> dict[str, PoolStatus]:
     done = run([ZPOOL, "status", *words], timeout_s=timeout_s)
     if done.timed_out or not (done.ok or _NO_POOL.search(done.said)):
         raise CommandFailed(done)
@@ -60,7 +60,7 @@ def parse(block: str) -> PoolStatus:
     return PoolStatus(devices, len(devices) < len(rows), is_suspended, scan[1] if scan else "")
 
 
-def _rows(block: str) -> List[Tuple[int, DeviceRow]]:
+def _rows(block: str) -> list[tuple[int, DeviceRow]]:
     """Each vdev with its indentation. Spares that are not in use have no error counts, so they do not match."""
     rows = []
     is_cache = False

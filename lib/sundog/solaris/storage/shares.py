@@ -1,5 +1,5 @@
 """What this host shares: sharetab(5) tells, share(8) and unshare(8) change it."""
-from typing import List, NamedTuple
+from typing import NamedTuple
 
 from sundog.errors import SundogError
 from sundog.solaris.run import CommandFailed, Run
@@ -28,7 +28,7 @@ class Share(NamedTuple):
     options: str
 
 
-def shares() -> List[Share]:
+def shares() -> list[Share]:
     """Nothing, where there is no table yet."""
     try:
         with open(TABLE, encoding="utf-8", errors="replace") as file:

@@ -3,7 +3,6 @@
 A volume of a pool that is a logical unit keeps the pool from being exported. Texts: stmfadm.c and itadm.c of illumos.
 """
 import os
-from typing import Dict
 
 from sundog.solaris.run import CommandFailed, Done, Run
 
@@ -17,7 +16,7 @@ BUSY = "resource busy"
 PASSING = (BUSY, "Configuration changed during processing", "Waiting for completion timed out")
 
 
-def of(run: Run, pool: str) -> Dict[str, str]:
+def of(run: Run, pool: str) -> dict[str, str]:
     """As `served`, of one pool; none where the host has no COMSTAR."""
     if not os.path.exists(STMFADM):
         return {}
@@ -25,7 +24,7 @@ def of(run: Run, pool: str) -> Dict[str, str]:
     return {volume: unit for volume, unit in _volumes(done).items() if volume.partition("/")[0] == pool}
 
 
-def served(run: Run, online: bool = False) -> Dict[str, str]:
+def served(run: Run, online: bool = False) -> dict[str, str]:
     """Volume -> the GUID of the logical unit that it is; `online`: only those that answer. Raises CommandFailed."""
     done = run([STMFADM, "list-lu", "-v"], timeout_s=LOOK_S)
     if not done.ok:
@@ -35,7 +34,7 @@ def served(run: Run, online: bool = False) -> Dict[str, str]:
     return _volumes(done, online)
 
 
-def _volumes(done: Done, online: bool = False) -> Dict[str, str]:
+def _volumes(done: Done, online: bool = False) -> dict[str, str]:
     found = {}
     unit = ""
     state = ""
@@ -51,7 +50,7 @@ def _volumes(done: Done, online: bool = False) -> Dict[str, str]:
     return found
 
 
-def targets(run: Run) -> Dict[str, str]:
+def targets(run: Run) -> dict[str, str]:
     """Target -> "Online", "Offline" or on the way there. Raises CommandFailed."""
     done = run([STMFADM, "list-target", "-v"], timeout_s=LOOK_S)
     if not done.ok:
@@ -67,7 +66,7 @@ def targets(run: Run) -> Dict[str, str]:
     return found
 
 
-def groups(run: Run, kind: str) -> Dict[str, str]:
+def groups(run: Run, kind: str) -> dict[str, str]:
     """Initiator (`kind` "hg") or target ("tg") -> the one group that it is in. Raises CommandFailed."""
     done = run([STMFADM, f"list-{kind}", "-v"], timeout_s=LOOK_S)
     if not done.ok:

@@ -1,6 +1,6 @@
 """Who uses file systems, through fuser(8), and what they are, through ps(1)."""
 import re
-from typing import Dict, List, NamedTuple, Sequence
+from typing import NamedTuple, Sequence
 
 from sundog.errors import SundogError
 from sundog.solaris.run import Run
@@ -21,7 +21,7 @@ class User(NamedTuple):
     how: str
 
 
-def users(run: Run, places: Sequence[str]) -> List[User]:
+def users(run: Run, places: Sequence[str]) -> list[User]:
     """The processes that use any of these mounted file systems, each with the first of its places."""
     if not places:
         return []
@@ -31,13 +31,13 @@ def users(run: Run, places: Sequence[str]) -> List[User]:
             for letters, login in _WHO.findall(rest)]
     if len(told) != len(pids):          # one of them has a user without a name
         told = [(places[0], "", "")] * len(pids)
-    found: Dict[int, User] = {}
+    found: dict[int, User] = {}
     for pid, (place, letters, login) in zip(pids, told):
         found.setdefault(pid, User(pid, login, place, next((_HOW[one] for one in _HOW if one in letters), "uses")))
     return list(found.values())
 
 
-def names(run: Run, pids: Sequence[int]) -> Dict[int, str]:
+def names(run: Run, pids: Sequence[int]) -> dict[int, str]:
     """What runs as each of them: "sh". Those that have ended, or that ps does not tell, are left out."""
     if not pids:
         return {}

@@ -1,5 +1,5 @@
 """ZFS file systems through zfs(8)."""
-from typing import Dict, List, NamedTuple, Sequence
+from typing import NamedTuple, Sequence
 
 from sundog.errors import SundogError
 from sundog.solaris.run import CommandFailed, Run
@@ -33,7 +33,7 @@ class WantedShare(NamedTuple):
     kind: str                           # nfs, smb
 
 
-def file_systems(run: Run, pool: str) -> List[FileSystem]:
+def file_systems(run: Run, pool: str) -> list[FileSystem]:
     """The file systems of an imported pool, parents first. Raises CommandFailed."""
     done = run([ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", "name,mounted,canmount,zoned,mountpoint", pool],
                timeout_s=LOOK_S)
@@ -47,7 +47,7 @@ def file_systems(run: Run, pool: str) -> List[FileSystem]:
     return found
 
 
-def unmounted(run: Run, systems: Sequence[FileSystem]) -> List[FileSystem]:
+def unmounted(run: Run, systems: Sequence[FileSystem]) -> list[FileSystem]:
     """Those of `systems`, a list from `file_systems`, that an import would mount and that are not mounted.
 
     An import skips a file system that has canmount=noauto, is locked, or is not completely received, and with it all
@@ -57,7 +57,7 @@ def unmounted(run: Run, systems: Sequence[FileSystem]) -> List[FileSystem]:
     return mountable(run, [one for one in systems if not _is_within(one.name, skipped)])
 
 
-def mountable(run: Run, systems: Sequence[FileSystem]) -> List[FileSystem]:
+def mountable(run: Run, systems: Sequence[FileSystem]) -> list[FileSystem]:
     """As `unmounted`, but also the descendants of a file system with canmount=noauto. Raises CommandFailed."""
     missing = [one for one in systems if one.wanted and not one.mounted]
     if not missing:
@@ -71,7 +71,7 @@ def _is_within(name: str, trees: Sequence[str]) -> bool:
     return any(f"{name}/".startswith(f"{tree}/") for tree in trees)
 
 
-def _having(run: Run, top: str, prop: str, value: str) -> List[str]:
+def _having(run: Run, top: str, prop: str, value: str) -> list[str]:
     """The datasets from `top` down whose property has this value; none where this ZFS has no such property."""
     done = run([ZFS, "get", "-H", "-r", "-o", "name,value", prop, top], timeout_s=LOOK_S)
     if not done.ok and "invalid property" not in done.said:
@@ -80,12 +80,12 @@ def _having(run: Run, top: str, prop: str, value: str) -> List[str]:
     return [name for name, _, found in rows if found == value]
 
 
-def filled(run: Run) -> Dict[str, int]:
+def filled(run: Run) -> dict[str, int]:
     """Pool -> how full it is for who writes, in percent: ZFS keeps some of it back. Raises CommandFailed."""
     done = run([ZFS, "get", "-H", "-p", "-d", "0", "-o", "name,property,value", "used,available"], timeout_s=SPACE_S)
     if not done.ok:
         raise CommandFailed(done)
-    space: Dict[str, Dict[str, int]] = {}
+    space: dict[str, dict[str, int]] = {}
     for line in done.out.splitlines():
         name, prop, value = (line.split("\t") + [""] * 3)[:3]
         if value.isdigit():
@@ -127,7 +127,7 @@ class Key(NamedTuple):
     place: str
 
 
-def keys(run: Run, pool: str) -> List[Key]:
+def keys(run: Run, pool: str) -> list[Key]:
     """Of a pool that has something encrypted (zpool.encrypts). Raises CommandFailed."""
     done = run([ZFS, "list", "-H", "-r", "-t", "filesystem,volume", "-o", "name,keystatus,keylocation", pool],
                timeout_s=LOOK_S)
@@ -152,7 +152,7 @@ def mount(run: Run, name: str) -> None:
         raise CommandFailed(done, f"'zfs get mountpoint,canmount {name}'; the directory must be empty")
 
 
-def wanted_shares(run: Run, top: str) -> List[WantedShare]:
+def wanted_shares(run: Run, top: str) -> list[WantedShare]:
     """Of a file system and its descendants. Raises CommandFailed."""
     done = run([ZFS, "list", "-H", "-r", "-t", "filesystem", "-o", SHARED, top], timeout_s=LOOK_S)
     if not done.ok:
@@ -166,13 +166,13 @@ def wanted_shares(run: Run, top: str) -> List[WantedShare]:
     return found
 
 
-def unshared(wanted: Sequence[WantedShare]) -> List[WantedShare]:
+def unshared(wanted: Sequence[WantedShare]) -> list[WantedShare]:
     """Those that sharetab(5) does not have."""
     there = {(one.place, one.kind) for one in shares.shares()} if wanted else set()
     return [one for one in wanted if (one.place, one.kind) not in there]
 
 
-def share_missing(run: Run, wanted: Sequence[WantedShare]) -> List[str]:
+def share_missing(run: Run, wanted: Sequence[WantedShare]) -> list[str]:
     """Share those that are not shared: an export that fails has unshared all first (zpool_disable_datasets).
 
     Returns an error text for each that is still not shared. The table decides: `zfs share` ends with status 0 when the
@@ -183,7 +183,7 @@ def share_missing(run: Run, wanted: Sequence[WantedShare]) -> List[str]:
     return [said.get(one.name) or f"{one.name} is not shared by {one.kind.upper()}" for one in unshared(wanted)]
 
 
-def share(run: Run, pool: str) -> List[str]:
+def share(run: Run, pool: str) -> list[str]:
     """As `share_missing`, for all that the properties ask for. Raises CommandFailed."""
     return share_missing(run, wanted_shares(run, pool))
 

@@ -1,6 +1,6 @@
 """ZFS pools through zpool(8): import, export, state. Reads both the words of OpenZFS and those of older pools."""
 import re
-from typing import Dict, List, NamedTuple, Optional, Tuple
+from typing import NamedTuple, Optional
 
 from sundog.errors import ConfigProblem, SundogError
 from sundog.solaris.run import CommandFailed, Done, Run
@@ -57,19 +57,19 @@ class Pool(NamedTuple):
 
 class Trouble(NamedTuple):
     """Names of pools. One that resilvers may be suspended too: only the resilver is reported (libzfs_status.c)."""
-    suspended: Tuple[str, ...]
-    resilvering: Tuple[str, ...]
+    suspended: tuple[str, ...]
+    resilvering: tuple[str, ...]
 
 
 class Importable(NamedTuple):
     """A pool that could be imported, as `zpool import` lists it. `disks`: those with names as Solaris gives them."""
     state: str
     status: str
-    disks: Tuple[str, ...] = ()
+    disks: tuple[str, ...] = ()
     name: str = ""
     guid: str = ""
-    others: Tuple[str, ...] = ()        # what else it is made of: files, and the numbers of missing disks
-    spares: Tuple[str, ...] = ()
+    others: tuple[str, ...] = ()        # what else it is made of: files, and the numbers of missing disks
+    spares: tuple[str, ...] = ()
 
     @property
     def elsewhere(self) -> bool:
@@ -82,7 +82,7 @@ class Importable(NamedTuple):
         return any(words in self.status for words in _NEWER)
 
 
-def pools(run: Run) -> Dict[str, Pool]:
+def pools(run: Run) -> dict[str, Pool]:
     """Name -> pool, of all that are imported here. Raises CommandFailed."""
     done = run([ZPOOL, "list", "-H", "-o", "name,health,guid"], timeout_s=LOOK_S)
     if not done.ok and not _NONE.search(done.said):
@@ -111,7 +111,7 @@ def trouble(run: Run) -> Trouble:
                    tuple(pool for pool, block in named.items() if _RESILVERING in block))
 
 
-def suspended(run: Run) -> Tuple[str, ...]:
+def suspended(run: Run) -> tuple[str, ...]:
     """The pools that `zpool status` reports as suspended. Raises CommandFailed."""
     return trouble(run).suspended
 
@@ -165,7 +165,7 @@ def encrypts(run: Run, pool: str) -> bool:
     return done.ok and done.out.strip() == "active"
 
 
-def import_options(run: Run, pool: str) -> List[str]:
+def import_options(run: Run, pool: str) -> list[str]:
     """Return `altroot=PATH` and READ_ONLY, if the pool was imported with them. Raises CommandFailed."""
     done = run([ZPOOL, "get", "all", pool], timeout_s=LOOK_S)       # an older ZFS has no readonly, and refuses the name
     if not done.ok:
@@ -237,7 +237,7 @@ def export_pool(run: Run, pool: str, *, timeout_s: float) -> None:
     raise CommandFailed(done)
 
 
-def found(run: Run) -> List[Importable]:
+def found(run: Run) -> list[Importable]:
     """The pools that `zpool import` finds, of which several may have one name. Raises CommandFailed."""
     done = run([ZPOOL, "import"], timeout_s=LOOK_S)
     if not done.ok and not _NONE.search(done.said):
@@ -245,18 +245,18 @@ def found(run: Run) -> List[Importable]:
     return listing(done.out)
 
 
-def importable(run: Run) -> Dict[str, Importable]:
+def importable(run: Run) -> dict[str, Importable]:
     """The same by name; of several with one name the first, with the disks of all. Raises CommandFailed."""
-    by_name: Dict[str, Importable] = {}
+    by_name: dict[str, Importable] = {}
     for one in found(run):
         before = by_name.get(one.name)
         by_name[one.name] = before._replace(disks=before.disks + one.disks) if before else one
     return by_name
 
 
-def listing(text: str) -> List[Importable]:
+def listing(text: str) -> list[Importable]:
     """The blocks of `zpool import`, with the keys at whatever column."""
-    pools: List[Importable] = []
+    pools: list[Importable] = []
     spares = False
     for line in text.splitlines():
         key, colon, value = line.strip().partition(": ")
@@ -284,9 +284,9 @@ def listing(text: str) -> List[Importable]:
     return pools
 
 
-def serving(text: str) -> List[str]:
+def serving(text: str) -> list[str]:
     """The disks that hold the data of the one pool that `zpool status` shows, and work."""
-    found: List[str] = []
+    found: list[str] = []
     aside = False
     for line in text.splitlines():
         words = line.split()

@@ -3,9 +3,9 @@
 Sources: omniosorg/pkg5, src/brand; illumos-gate, zoneadmd.c and lib/brand; Oracle's manuals of 11.4, as its own cluster
 attaches zones (Updating Solaris Branded Failover Zones). docs/reference/resources.md tells what of it was tried where.
 """
-from typing import Dict, NamedTuple, Tuple
+from typing import NamedTuple
 
-Words = Tuple[str, ...]
+Words = tuple[str, ...]
 
 _PLAIN: Words = ()
 _UPDATED: Words = ("-u",)
@@ -17,7 +17,7 @@ _NO_SMF = ("whether its services run is not seen from the host",
 
 
 class Brand(NamedTuple):
-    attach: Tuple[Words, ...] = (_PLAIN, _UPDATED)      # options, one after the other until the brand takes them
+    attach: tuple[Words, ...] = (_PLAIN, _UPDATED)      # options, one after the other until the brand takes them
     force: Words = ()                                   # instead, after a crash: the last owner cannot write any more
     stale: str = ""                                     # below its root: removed before an attach, as a detach does
     let_go: Words = ("-F", "configured")                # `zoneadm mark` of a zone that is not detached
@@ -29,10 +29,10 @@ class Brand(NamedTuple):
     machine: str = ""                                   # the process that a halt would wait for, for half an hour
     smf: bool = True                                    # its services are seen from the global zone
     ipadm: bool = True                                  # it tells of its addresses by zlogin ZONE ipadm
-    cannot: Tuple[Tuple[str, str], ...] = ()            # what `sundog check` says, and what to do
+    cannot: tuple[tuple[str, str], ...] = ()            # what `sundog check` says, and what to do
 
 
-BRANDS: Dict[str, Brand] = {
+BRANDS: dict[str, Brand] = {
     "solaris": Brand((_SAME, (*_UPDATED, *_SAME), _LAST, (*_UPDATED, *_LAST)), let_go=("unavailable",), packaged=True),
     "solaris-kz": Brand((_PLAIN,), force=("-x", "force-takeover"), let_go=("unavailable",), files=False, smf=False,
                         ipadm=False, cannot=(_NO_SMF,)),

@@ -4,7 +4,7 @@ Brands ipkg, lipkg and sparse keep them as ROOT/NAME below the zonepath's. A det
 attached one only by the scripts of its brand, and only for the boot environment that it belongs to (omniosorg/pkg5,
 src/brand/ipkg/common.ksh).
 """
-from typing import List, NamedTuple
+from typing import NamedTuple
 
 from sundog.errors import SundogError
 from sundog.solaris.run import CommandFailed, Run
@@ -29,7 +29,7 @@ class Root(NamedTuple):
     last: str
 
 
-def roots(run: Run, zonepath: str) -> List[Root]:
+def roots(run: Run, zonepath: str) -> list[Root]:
     """None for a zone of another brand, or where nothing is at its path. Raises CommandFailed."""
     found = run([ZFS, "list", "-H", "-o", "name,mountpoint", zonepath, f"{zonepath}/root"], timeout_s=LOOK_S)
     places = [line.split("\t") for line in found.out.splitlines()]     # of one file system there is one line

@@ -2,7 +2,7 @@
 import glob
 import os
 import re
-from typing import Dict, NamedTuple, Optional, Sequence
+from typing import NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.folders import is_own_file
@@ -52,7 +52,7 @@ class Zone(NamedTuple):
     ip: str = ""                        # shared | excl: with an IP stack of its own
 
 
-def zones(run: Run) -> Dict[str, Zone]:
+def zones(run: Run) -> dict[str, Zone]:
     """Name -> zone, the global one left out. Raises CommandFailed."""
     done = run([ZONEADM, "list", "-cp"], timeout_s=LOOK_S)
     if not done.ok:

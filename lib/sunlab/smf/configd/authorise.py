@@ -2,7 +2,7 @@
 
 `Caller` is what svcadm, svccfg and svcprop ask. The databases are read when a caller other than root asks first.
 """
-from typing import Callable, List, Optional, Sequence
+from typing import Callable, Optional, Sequence
 
 from sunlab.smf.configd.properties import Group, Groups, values
 from sunlab.smf.configd.repository import Entity, Instance
@@ -15,31 +15,31 @@ ACTIONS = ("restarter_actions", "general_ovr")
 GUARDS = ("modify_authorization", "value_authorization", "action_authorization", "read_authorization")
 
 
-def modifying(kind: str) -> List[str]:
+def modifying(kind: str) -> list[str]:
     """What lets change groups of that type."""
     return [MODIFY, f"{MODIFY}.{kind}"] if kind in TYPES else [MODIFY]
 
 
-def acting(view: Groups) -> List[str]:
+def acting(view: Groups) -> list[str]:
     """What lets restart, refresh, mark, clear and temporarily enable an instance."""
     return [*modifying("framework"), MANAGE, *values(view, "general", "action_authorization")]
 
 
-def changing(view: Groups, group: str, kind: str) -> List[str]:
+def changing(view: Groups, group: str, kind: str) -> list[str]:
     """What lets add and delete properties of the group, and the group."""
     if group in ACTIONS:
         return acting(view)
     return [*modifying(kind), *values(view, group, "modify_authorization")]
 
 
-def setting(view: Groups, group: str, kind: str, prop: str) -> List[str]:
+def setting(view: Groups, group: str, kind: str, prop: str) -> list[str]:
     """What lets set the values of a property that is there already."""
     if prop in GUARDS:
         return changing(view, group, kind)
     return [*changing(view, group, kind), *values(view, group, "value_authorization")]
 
 
-def reading(group_name: str, group: Group) -> Optional[List[str]]:
+def reading(group_name: str, group: Group) -> Optional[list[str]]:
     """What lets read the values of a group; None: everybody may."""
     view = {group_name: group}
     if group.type != "application" or not values(view, group_name, "read_authorization"):

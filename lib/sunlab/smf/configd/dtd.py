@@ -3,7 +3,7 @@
 The DTD that both systems have in common: elements in their order, their attributes, and what these may be.
 """
 import re
-from typing import Dict, Iterator, List, Tuple
+from typing import Iterator
 from xml.etree.ElementTree import Element
 
 PATH = "/usr/share/lib/xml/dtd/service_bundle.dtd.1"
@@ -18,7 +18,7 @@ _PROPERTIES = "stability? (propval|property)*"
 _ENTITY = "restarter? dependency* dependent* method_context? exec_method* notification_parameters* property_group*"
 
 # What each element holds, and its attributes: NAME any value, NAME=A|B one of these; with ? it may be missing.
-_ELEMENTS: Dict[str, Tuple[str, str]] = {
+_ELEMENTS: dict[str, tuple[str, str]] = {
     "service_bundle": ("(service_bundle*|service*|include*)", "type name"),
     "include": ("fallback", "href parse?=xml|text encoding?"), "fallback": ("", ""),
     "service": (f"create_default_instance? single_instance? {_ENTITY} instance* stability? template?",
@@ -94,7 +94,7 @@ def _pattern(content: str) -> str:
     return re.sub(r"(\w+)", "(?:\\1\0)", content).replace(" ", "").replace("\0", " ")
 
 
-def _attributes(name: str, wanted: List[str], given: Dict[str, str]) -> Iterator[str]:
+def _attributes(name: str, wanted: list[str], given: dict[str, str]) -> Iterator[str]:
     known = []
     for one in wanted:
         key, _, choice = one.partition("=")

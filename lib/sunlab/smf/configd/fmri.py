@@ -2,7 +2,7 @@
 import re
 from fnmatch import translate
 from functools import lru_cache
-from typing import Callable, Iterable, List, NamedTuple, Optional
+from typing import Callable, Iterable, NamedTuple, Optional
 
 SCHEME = "svc:/"
 #: An identifier, after an optional provider and a comma. Only the provider may contain dots (libuutil, uu_ident.c).
@@ -94,7 +94,7 @@ def _trails(name: str, service: str) -> bool:
     return name != "" and (service == name or service.endswith("/" + name))
 
 
-def select(pattern: str, instances: Iterable[Fmri]) -> List[Fmri]:
+def select(pattern: str, instances: Iterable[Fmri]) -> list[Fmri]:
     return [i for i in instances if matches(pattern, i.service, i.instance or "")]
 
 

@@ -2,7 +2,7 @@
 
 Templates are kept as far as svcs(1) shows them: common name, manual pages, links, description.
 """
-from typing import Dict, List, NamedTuple, Optional, Tuple
+from typing import NamedTuple, Optional
 from xml.etree import ElementTree
 
 from sunlab.smf.configd import dtd
@@ -31,7 +31,7 @@ class GroupDef:
     def __init__(self, kind: str, delete: bool = False) -> None:
         self.type = kind
         self.delete = delete
-        self.props: Dict[str, PropDef] = {}
+        self.props: dict[str, PropDef] = {}
 
     def put(self, name: str, kind: str, *values: str, override: bool = False) -> None:
         for value in values:
@@ -51,8 +51,8 @@ class DependentDef(NamedTuple):
 
 class EntityDef:
     def __init__(self) -> None:
-        self.groups: Dict[str, GroupDef] = {}
-        self.dependents: List[DependentDef] = []
+        self.groups: dict[str, GroupDef] = {}
+        self.dependents: list[DependentDef] = []
 
     def group(self, name: str, kind: str, delete: bool = False) -> GroupDef:
         """The group of that name, made if it is new; repeated groups are merged."""
@@ -72,10 +72,10 @@ class ServiceDef(EntityDef):
     def __init__(self, name: str) -> None:
         super().__init__()
         self.name = name
-        self.instances: List[InstanceDef] = []
+        self.instances: list[InstanceDef] = []
 
 
-def read(text: str, source: str, kind: str = "manifest") -> List[ServiceDef]:
+def read(text: str, source: str, kind: str = "manifest") -> list[ServiceDef]:
     """The services of a manifest, or of another kind of bundle; `source` names it in errors. Raises ManifestInvalid."""
     try:
         root = ElementTree.fromstring(text)
@@ -99,7 +99,7 @@ def read(text: str, source: str, kind: str = "manifest") -> List[ServiceDef]:
     return [_service(e) for e in _bundled(root)]
 
 
-def check_names(services: List[ServiceDef], dots: bool) -> None:
+def check_names(services: list[ServiceDef], dots: bool) -> None:
     """Raises ManifestInvalid for a name that svc.configd refuses. `dots`: as Platform.dotted_names."""
     for service in services:
         if not is_valid_service(service.name, dots):
@@ -113,7 +113,7 @@ def check_names(services: List[ServiceDef], dots: bool) -> None:
                 raise ManifestInvalid(f'Invalid name "{name}" in svc:/{service.name}.')
 
 
-def _bundled(bundle: Element) -> List[Element]:
+def _bundled(bundle: Element) -> list[Element]:
     """The services of a bundle and of the bundles in it."""
     found = []
     for child in bundle:
@@ -178,7 +178,7 @@ def _deletes(element: Element) -> bool:
     return element.get("delete") == "true"
 
 
-def _fmris(element: Element) -> List[str]:
+def _fmris(element: Element) -> list[str]:
     return [_attribute(e, "value") for e in element if e.tag == "service_fmri"]
 
 
@@ -247,7 +247,7 @@ def _context(group: GroupDef, element: Element) -> None:
                       *[f"{_attribute(v, 'name')}={_attribute(v, 'value')}" for v in child if v.tag == "envvar"])
 
 
-def _texts(element: Element) -> List[Tuple[str, str]]:
+def _texts(element: Element) -> list[tuple[str, str]]:
     """(locale, text in one line) of each loctext."""
     lang = "{http://www.w3.org/XML/1998/namespace}lang"
     return [(e.get(lang) or "C", " ".join((e.text or "").split())) for e in element if e.tag == "loctext"]

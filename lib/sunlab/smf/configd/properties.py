@@ -1,6 +1,6 @@
 """Property groups, their types and how values are written and checked (smf(7), scf_value_create(3SCF)). Pure."""
 import re
-from typing import Dict, Mapping, NamedTuple, Optional, Tuple
+from typing import Mapping, NamedTuple, Optional
 
 TYPES = ("boolean", "count", "integer", "opaque", "host", "hostname", "net_address", "net_address_v4", "net_address_v6",
          "time", "astring", "ustring", "fmri", "uri")
@@ -19,7 +19,7 @@ READABLE = frozenset(' \t\n"()')       # what makes svccfg listprop and svcs -lv
 
 class Prop(NamedTuple):
     type: str
-    values: Tuple[str, ...]
+    values: tuple[str, ...]
 
 
 class Group(NamedTuple):
@@ -29,7 +29,7 @@ class Group(NamedTuple):
     persistent: bool = True
 
 
-Groups = Dict[str, Group]
+Groups = dict[str, Group]
 
 
 def value_error(kind: str, value: str) -> Optional[str]:
@@ -86,7 +86,7 @@ def first(groups: Groups, group: str, prop: str, default: str = "") -> str:
     return values[0] if values else default
 
 
-def values(groups: Groups, group: str, prop: str) -> Tuple[str, ...]:
+def values(groups: Groups, group: str, prop: str) -> tuple[str, ...]:
     found = groups.get(group)
     return found.props[prop].values if found is not None and prop in found.props else ()
 

@@ -4,7 +4,7 @@ A snapshot is a pair (the instance's groups, the service's groups) of what was p
 are never changed in place, so that taking one costs two dictionaries.
 """
 import zlib
-from typing import Dict, Iterator, List, NamedTuple, Optional, Union
+from typing import Iterator, NamedTuple, Optional, Union
 
 from sunlab.smf.configd.fmri import Fmri
 from sunlab.smf.configd.properties import Group, Groups, Prop, compose, with_value
@@ -20,7 +20,7 @@ class Instance:
         self.service = service
         self.name = name
         self.groups: Groups = {}
-        self.snapshots: Dict[str, Snapshot] = {}
+        self.snapshots: dict[str, Snapshot] = {}
         self.fmri = Fmri(service.name, name)
         self.text = str(self.fmri)
 
@@ -47,7 +47,7 @@ class Service:
     def __init__(self, name: str) -> None:
         self.name = name
         self.groups: Groups = {}
-        self.instances: Dict[str, Instance] = {}
+        self.instances: dict[str, Instance] = {}
         self.imported: Groups = {}      # what the last import set at this level, for the next upgrade
 
     @property
@@ -67,8 +67,8 @@ class Repository:
     """`changed` is set by every change of a persistent thing; whoever commits resets it."""
 
     def __init__(self) -> None:
-        self.services: Dict[str, Service] = {}
-        self.manifests: Dict[str, str] = {}     # path -> fingerprint of each manifest imported
+        self.services: dict[str, Service] = {}
+        self.manifests: dict[str, str] = {}     # path -> fingerprint of each manifest imported
         self.changed = False
 
     def find(self, name: Fmri) -> Optional[Entity]:
@@ -85,7 +85,7 @@ class Repository:
         for service in self.services.values():
             yield from service.instances.values()
 
-    def names(self) -> List[Fmri]:
+    def names(self) -> list[Fmri]:
         return [i.fmri for i in self.instances()]
 
     def service(self, name: str) -> Service:

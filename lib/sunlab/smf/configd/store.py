@@ -5,7 +5,7 @@ Format: JSON lines. The first has the format's number and the manifests' fingerp
 import json
 import os
 from json.encoder import encode_basestring_ascii as _text
-from typing import Any, Dict, Tuple
+from typing import Any
 
 from sunlab.smf.configd.properties import Group, Groups, Prop
 from sunlab.smf.configd.repository import Instance, Repository, Service, Snapshot
@@ -24,7 +24,7 @@ class Store:
     def __init__(self, path: str) -> None:
         self.path = path
         # Groups never change in place, and most are shared by snapshots: each is encoded once. By its id.
-        self._encoded: Dict[int, Tuple[Group, str]] = {}
+        self._encoded: dict[int, tuple[Group, str]] = {}
         self._encoded_before = self._encoded
 
     def load(self) -> Repository:
@@ -88,7 +88,7 @@ class Store:
         return "{" + ",".join(members) + "}"
 
 
-def _groups(plain: Dict[str, Any], known: Dict[Tuple[str, str], Group]) -> Groups:
+def _groups(plain: dict[str, Any], known: dict[tuple[str, str], Group]) -> Groups:
     """Groups from their plain form; equal ones are shared, as they were when the snapshots were taken."""
     groups: Groups = {}
     for name, (kind, props) in plain.items():
@@ -97,8 +97,8 @@ def _groups(plain: Dict[str, Any], known: Dict[Tuple[str, str], Group]) -> Group
     return groups
 
 
-def _service(plain: Dict[str, Any]) -> Service:
-    known: Dict[Tuple[str, str], Group] = {}
+def _service(plain: dict[str, Any]) -> Service:
+    known: dict[tuple[str, str], Group] = {}
     service = Service(plain["service"])
     service.groups = _groups(plain["groups"], known)
     service.imported = _groups(plain["imported"], known)

@@ -5,7 +5,7 @@ is there now, which is the running snapshot: a change that nobody has refreshed 
 that is still as the last import set it takes the manifest's value, one that an administrator changed is kept, with a
 warning. general/enabled and general/restarter are never upgraded.
 """
-from typing import Dict, List, Optional, Tuple
+from typing import Optional
 
 from sunlab.smf.configd.fmri import Fmri, parse
 from sunlab.smf.configd.manifest import DependentDef, EntityDef, GroupDef, InstanceDef, ManifestInvalid, ServiceDef
@@ -20,8 +20,8 @@ class Imported:
     """What an import did: instances to refresh, and warnings for stderr."""
 
     def __init__(self) -> None:
-        self.touched: List[Fmri] = []
-        self.warnings: List[str] = []
+        self.touched: list[Fmri] = []
+        self.warnings: list[str] = []
 
     def touch(self, entity: Entity) -> None:
         instances = [entity] if isinstance(entity, Instance) else list(entity.instances.values())
@@ -30,7 +30,7 @@ class Imported:
                 self.touched.append(instance.fmri)
 
 
-def apply(repository: Repository, services: List[ServiceDef], source: str) -> Imported:
+def apply(repository: Repository, services: list[ServiceDef], source: str) -> Imported:
     """Import all services of one manifest. The caller refreshes `touched` and commits. Raises ManifestInvalid."""
     done = Imported()
     for definition in services:
@@ -189,7 +189,7 @@ def _old_group(repository: Repository, entity: Entity, name: str, last: Group, w
 
 
 def entries(fmri: Fmri, name: str, last: Group, wanted: GroupDef, current: Group,
-            live: Group) -> Tuple[Dict[str, Prop], List[str]]:
+            live: Group) -> tuple[dict[str, Prop], list[str]]:
     """The group's properties after the upgrade, and the conflicts (add_upgrade_entries)."""
     props = dict(live.props)
     warnings = []
@@ -221,14 +221,14 @@ def entries(fmri: Fmri, name: str, last: Group, wanted: GroupDef, current: Group
     return props, warnings
 
 
-def _difference(fmri: Fmri, path: str, one: Prop, other: Prop, fresh: bool) -> List[str]:
+def _difference(fmri: Fmri, path: str, one: Prop, other: Prop, fresh: bool) -> list[str]:
     if one == other:
         return []
     what = "type" if one.type != other.type else "values"
     return [f'Conflict upgrading {fmri} ({"new " if fresh else ""}property "{path}" has different {what}).']
 
 
-def _differences(fmri: Fmri, name: str, wanted: Group, found: Group, fresh: bool) -> List[str]:
+def _differences(fmri: Fmri, name: str, wanted: Group, found: Group, fresh: bool) -> list[str]:
     """Why a group cannot be what the manifest wants; what it has beyond that is no conflict (report_pg_diffs)."""
     begin = f"Conflict upgrading {fmri} ("
     if wanted.type != found.type:
@@ -247,14 +247,14 @@ def _differences(fmri: Fmri, name: str, wanted: Group, found: Group, fresh: bool
 # --- dependencies put into others
 
 
-def _all_dependents(definition: ServiceDef) -> List[DependentDef]:
+def _all_dependents(definition: ServiceDef) -> list[DependentDef]:
     return [*definition.dependents, *(d for i in definition.instances for d in i.dependents)]
 
 
 def _refuse_collision(repository: Repository, service: Service, wanted: DependentDef) -> None:
     """The target may have a dependency of that name already, and not by this service. Raises ManifestInvalid."""
     target = repository.find(_target(wanted.target))
-    own: List[Entity] = [service, *service.instances.values()]
+    own: list[Entity] = [service, *service.instances.values()]
     if target is not None and wanted.name in target.groups and not wanted.delete and not any(
             wanted.name in one.groups["dependents"].props for one in own if "dependents" in one.groups):
         raise ManifestInvalid(f'Could not create "{wanted.name}" dependency in {wanted.target} (already exists).')

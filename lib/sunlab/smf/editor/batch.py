@@ -1,6 +1,6 @@
 """The language of svccfg's commands (svccfg.l, svccfg.y): words, quoted strings, value lists over lines. Pure."""
 import re
-from typing import Iterator, List, NamedTuple, Optional, Tuple
+from typing import Iterator, NamedTuple, Optional
 
 LONGEST_TOKEN = 1024    # bytes (YYLMAX)
 
@@ -31,7 +31,7 @@ class Word(NamedTuple):
 
 class Command(NamedTuple):
     line: int               # where it ends, from 1
-    words: Tuple[Word, ...]
+    words: tuple[Word, ...]
 
 
 _TOKEN = re.compile(r'(?P<blank>[ \t]+)|(?P<comment>#[^\n]*)|(?P<word>[^ \t\n">=()]+)|(?P<string>"(?:[^"\\]|\\.)*")'
@@ -43,7 +43,7 @@ def commands(text: str) -> Iterator[Command]:
     at = 0
     line = 1
     depth = 0
-    words: List[Word] = []
+    words: list[Word] = []
     text = text if text.endswith("\n") else text + "\n"
     while at < len(text):
         found = _TOKEN.match(text, at)
@@ -73,7 +73,7 @@ def commands(text: str) -> Iterator[Command]:
         raise SyntaxWrong()
 
 
-def plain(words: "Tuple[Word, ...] | List[Word]") -> List[str]:
+def plain(words: "tuple[Word, ...] | list[Word]") -> list[str]:
     """The texts of words and strings (without their quotes). Raises SyntaxWrong where there is a sign."""
     if any(w.kind not in ("word", "string") for w in words):
         raise SyntaxWrong()
@@ -88,11 +88,11 @@ class Assignment(NamedTuple):
     """`group/property = [type:] value` or `(values)`. `kind` keeps what stood there, with its colon."""
     path: str
     kind: Optional[str]
-    values: Tuple[Word, ...]
+    values: tuple[Word, ...]
     listed: bool
 
 
-def assignment(words: Tuple[Word, ...]) -> Assignment:
+def assignment(words: tuple[Word, ...]) -> Assignment:
     """What setprop is given. Raises SyntaxWrong."""
     if len(words) < 3 or words[0].kind != "word" or words[1].kind != "=":
         raise SyntaxWrong()
@@ -109,7 +109,7 @@ def assignment(words: Tuple[Word, ...]) -> Assignment:
     return Assignment(words[0].text, kind, tuple(rest), False)
 
 
-def redirected(words: Tuple[Word, ...]) -> Tuple[List[str], Optional[str]]:
+def redirected(words: tuple[Word, ...]) -> tuple[list[str], Optional[str]]:
     """Operands, and the file after `>`. Raises SyntaxWrong."""
     signs = [at for at, word in enumerate(words) if word.kind == ">"]
     if not signs:

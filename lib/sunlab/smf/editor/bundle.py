@@ -1,6 +1,6 @@
 """svccfg's subcommands about bundles: import, validate, inventory, apply, export, archive, extract (svccfg(8))."""
 import os
-from typing import Dict, List, Optional, Tuple
+from typing import Optional
 
 from sunlab.smf.configd import manifest, upgrade
 from sunlab.smf.configd.fmri import Fmri, matches_service, parse
@@ -17,7 +17,7 @@ from sunlab.smf.restarter.orders import Asked, Enabled
 # --- reading
 
 
-def import_(session: Session, words: Tuple[Word, ...]) -> None:
+def import_(session: Session, words: tuple[Word, ...]) -> None:
     """[-nV] [-p file] file|folder ...; with several files a failure does not end it (engine_import)."""
     try:
         options, names = split(batch.plain(words), "np:V")
@@ -73,7 +73,7 @@ def import_file(session: Session, path: str, only_store: bool) -> None:
     refresh_all(session, [*every, *(name for name in done.touched if name not in every)])
 
 
-def refresh_all(session: Session, names: List[Fmri]) -> None:
+def refresh_all(session: Session, names: list[Fmri]) -> None:
     """As svccfg refresh: what is running rereads its configuration."""
     session.startd.refresh(names)
     for name in names:
@@ -82,7 +82,7 @@ def refresh_all(session: Session, names: List[Fmri]) -> None:
             session.startd.queue.append(Asked(str(name), "refresh"))
 
 
-def files(session: Session, name: str) -> List[str]:
+def files(session: Session, name: str) -> list[str]:
     """The file, or the manifests below a folder."""
     path = os.path.join(session.request.folder, name)
     with session.as_caller():
@@ -94,7 +94,7 @@ def files(session: Session, name: str) -> List[str]:
                       if one.endswith(".xml"))
 
 
-def load(session: Session, path: str, kind: str = "manifest") -> Tuple[str, List[manifest.ServiceDef]]:
+def load(session: Session, path: str, kind: str = "manifest") -> tuple[str, list[manifest.ServiceDef]]:
     """The text and what it defines. Raises Refused."""
     try:
         with session.as_caller(), open(path, encoding="utf-8") as file:
@@ -111,7 +111,7 @@ def load(session: Session, path: str, kind: str = "manifest") -> Tuple[str, List
         raise Refused(str(wrong)) from wrong
 
 
-def validate(session: Session, words: Tuple[Word, ...]) -> None:
+def validate(session: Session, words: tuple[Word, ...]) -> None:
     given = operands(words, 0, 1)
     path = os.path.join(session.request.folder, given[0].replace("file:", "", 1)) if given else ""
     if not os.path.isfile(path):
@@ -119,7 +119,7 @@ def validate(session: Session, words: Tuple[Word, ...]) -> None:
     load(session, path)
 
 
-def inventory(session: Session, words: Tuple[Word, ...]) -> None:
+def inventory(session: Session, words: tuple[Word, ...]) -> None:
     for service in load(session, os.path.join(session.request.folder, operands(words, 1, 1)[0]))[1]:
         for instance in service.instances:
             session.reply.out(f"svc:/{service.name}:{instance.name}")
@@ -129,7 +129,7 @@ def inventory(session: Session, words: Tuple[Word, ...]) -> None:
 # --- profiles
 
 
-def apply(session: Session, words: Tuple[Word, ...]) -> None:
+def apply(session: Session, words: tuple[Word, ...]) -> None:
     """A profile: what it names and is there takes its values, whoever set them before."""
     session.need(session.caller.may_modify())
     for path in files(session, operands(words, 1, 1)[0]):
@@ -172,7 +172,7 @@ def put(session: Session, entity: Entity, group: str, kind: str, prop: str, valu
 # --- writing
 
 
-def export_(session: Session, words: Tuple[Word, ...]) -> None:
+def export_(session: Session, words: tuple[Word, ...]) -> None:
     """[-a] {service | pattern} [> file]"""
     (options, names), file = optional_a(words)
     if len(names) != 1:
@@ -191,7 +191,7 @@ def export_(session: Session, words: Tuple[Word, ...]) -> None:
     write(session, file, export.document("manifest", "export", export.services(session, found, "-a" in options)))
 
 
-def archive(session: Session, words: Tuple[Word, ...]) -> None:
+def archive(session: Session, words: tuple[Word, ...]) -> None:
     """[-a] [> file]"""
     (options, names), file = optional_a(words)
     if names:
@@ -200,7 +200,7 @@ def archive(session: Session, words: Tuple[Word, ...]) -> None:
     write(session, file, export.document("archive", "none", found))
 
 
-def extract(session: Session, words: Tuple[Word, ...]) -> None:
+def extract(session: Session, words: tuple[Word, ...]) -> None:
     """[> file]: a profile of what is enabled."""
     names, file = batch.redirected(words)
     if names:
@@ -208,7 +208,7 @@ def extract(session: Session, words: Tuple[Word, ...]) -> None:
     write(session, file, export.document("profile", "extract", export.enablings(session.repository)))
 
 
-def optional_a(words: Tuple[Word, ...]) -> Tuple[Tuple[Dict[str, str], List[str]], Optional[str]]:
+def optional_a(words: tuple[Word, ...]) -> tuple[tuple[dict[str, str], list[str]], Optional[str]]:
     given, file = batch.redirected(words)
     try:
         options, names = split(given, "a")
@@ -228,6 +228,6 @@ def write(session: Session, file: Optional[str], text: str) -> None:
         raise Refused(f'Could not open "{file}": {failed.strerror}.') from failed
 
 
-ACTS: Dict[str, Act] = {
+ACTS: dict[str, Act] = {
     "import": import_, "validate": validate, "inventory": inventory, "apply": apply, "export": export_,
     "archive": archive, "extract": extract}

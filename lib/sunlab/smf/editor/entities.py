@@ -1,6 +1,5 @@
 """svccfg's subcommands about services, instances and their snapshots (svccfg(8); svccfg_libscf.c)."""
 from fnmatch import fnmatchcase
-from typing import Dict, List, Tuple
 
 from sunlab.smf.configd import complete
 from sunlab.smf.configd.fmri import is_glob, is_valid_name, is_valid_service, matches, matches_service, parse
@@ -12,14 +11,14 @@ from sunlab.smf.editor.session import Act, Session, operands
 from sunlab.smf.options import Usage, split
 
 
-def meant(session: Session, pattern: str) -> List[Entity]:
+def meant(session: Session, pattern: str) -> list[Entity]:
     """Services and instances that a name, an FMRI or a glob means."""
     repository = session.repository
     exact = parse(pattern)
     if exact is not None and not is_glob(pattern):
         entity = repository.find(exact)
         return [entity] if entity is not None else []
-    found: List[Entity] = [s for s in repository.services.values() if matches_service(pattern, s.name)]
+    found: list[Entity] = [s for s in repository.services.values() if matches_service(pattern, s.name)]
     if ":" in pattern.replace("svc:", "", 1):
         found += [i for i in repository.instances() if matches(pattern, i.service.name, i.name)]
     return found
@@ -44,11 +43,11 @@ def select_by(session: Session, name: str) -> None:
     session.snapshot = None
 
 
-def select(session: Session, words: Tuple[Word, ...]) -> None:
+def select(session: Session, words: tuple[Word, ...]) -> None:
     select_by(session, operands(words, 1, 1)[0])
 
 
-def unselect(session: Session, words: Tuple[Word, ...]) -> None:
+def unselect(session: Session, words: tuple[Word, ...]) -> None:
     operands(words, 0, 0)
     if session.entity is None:
         raise Refused("Cannot unselect at scope level.")
@@ -56,7 +55,7 @@ def unselect(session: Session, words: Tuple[Word, ...]) -> None:
     session.entity = session.entity.service if isinstance(session.entity, Instance) else None
 
 
-def add(session: Session, words: Tuple[Word, ...]) -> None:
+def add(session: Session, words: tuple[Word, ...]) -> None:
     name = operands(words, 1, 1)[0]
     is_valid = is_valid_service if session.entity is None else is_valid_name
     if not is_valid(name, session.startd.platform.dotted_names):
@@ -76,7 +75,7 @@ def add(session: Session, words: Tuple[Word, ...]) -> None:
         session.repository.service(name)
 
 
-def list_(session: Session, words: Tuple[Word, ...]) -> None:
+def list_(session: Session, words: tuple[Word, ...]) -> None:
     given = operands(words, 0, 1)
     names = [":properties"] if session.entity is not None else []
     if session.entity is None:
@@ -91,7 +90,7 @@ def list_(session: Session, words: Tuple[Word, ...]) -> None:
 # --- deleting
 
 
-def delete(session: Session, words: Tuple[Word, ...]) -> None:
+def delete(session: Session, words: tuple[Word, ...]) -> None:
     try:
         found, names = split(batch.plain(words), "f")
     except Usage as wrong:
@@ -150,7 +149,7 @@ def drop_dependents(session: Session, entity: Entity) -> None:
 # --- snapshots
 
 
-def refresh(session: Session, words: Tuple[Word, ...]) -> None:
+def refresh(session: Session, words: tuple[Word, ...]) -> None:
     operands(words, 0, 0)
     instance = session.instance()
     session.need(session.caller.may_act(instance))
@@ -160,13 +159,13 @@ def refresh(session: Session, words: Tuple[Word, ...]) -> None:
         session.startd.queue.append(Asked(str(instance.fmri), "refresh"))
 
 
-def listsnap(session: Session, words: Tuple[Word, ...]) -> None:
+def listsnap(session: Session, words: tuple[Word, ...]) -> None:
     operands(words, 0, 0)
     for name in session.instance().snapshots:
         session.reply.out(name)
 
 
-def selectsnap(session: Session, words: Tuple[Word, ...]) -> None:
+def selectsnap(session: Session, words: tuple[Word, ...]) -> None:
     given = operands(words, 0, 1)
     if given and given[0] not in session.instance().snapshots:
         raise Refused(f'No such snapshot "{given[0]}".')
@@ -174,7 +173,7 @@ def selectsnap(session: Session, words: Tuple[Word, ...]) -> None:
     session.snapshot = given[0] if given else None
 
 
-def revert(session: Session, words: Tuple[Word, ...]) -> None:
+def revert(session: Session, words: tuple[Word, ...]) -> None:
     """Make a snapshot's values those of the instance and its service, but for general/enabled; `running` follows at
     the next refresh.
     """
@@ -201,6 +200,6 @@ def with_temporary(taken: Groups, current: Groups) -> Groups:
     return {**taken, **{name: group for name, group in current.items() if not group.persistent}}
 
 
-ACTS: Dict[str, Act] = {
+ACTS: dict[str, Act] = {
     "select": select, "unselect": unselect, "add": add, "list": list_, "delete": delete, "refresh": refresh,
     "listsnap": listsnap, "selectsnap": selectsnap, "revert": revert}

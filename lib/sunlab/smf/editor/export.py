@@ -1,5 +1,5 @@
 """Services as XML: what svccfg's export, archive and extract write (service_bundle(5); svccfg_libscf.c, export_*)."""
-from typing import TYPE_CHECKING, Callable, Iterable, List, Optional
+from typing import TYPE_CHECKING, Callable, Iterable, Optional
 from xml.etree import ElementTree
 
 from sunlab.smf.configd.fmri import parse
@@ -29,7 +29,7 @@ def document(kind: str, name: str, found: Iterable[Element]) -> str:
     return f"<?xml version='1.0'?>\n<!DOCTYPE service_bundle SYSTEM '{DTD}'>\n{body}\n"
 
 
-def services(session: "Session", found: List[Service], everything: bool) -> List[Element]:
+def services(session: "Session", found: list[Service], everything: bool) -> list[Element]:
     """Protected values are left out unless `everything` is asked for by who may read them."""
     def shown(name: str, group: Group) -> bool:
         return not values({name: group}, name, "read_authorization") or (
@@ -37,7 +37,7 @@ def services(session: "Session", found: List[Service], everything: bool) -> List
     return [_service(session.repository, service, shown) for service in found]
 
 
-def enablings(repository: Repository) -> List[Element]:
+def enablings(repository: Repository) -> list[Element]:
     """Of every instance whether it is enabled, as a profile says it."""
     found = []
     for service in repository.services.values():
@@ -77,7 +77,7 @@ def _only_enabled(instance: Instance) -> bool:
     return set(kept) <= {"general"} and set(kept["general"].props if kept else ()) <= {"enabled"}
 
 
-def _common(repository: Repository, entity: Entity, shown: Guard) -> List[Element]:
+def _common(repository: Repository, entity: Entity, shown: Guard) -> list[Element]:
     """Of a service or instance, in the DTD's order: restarter, dependencies, dependents, context, methods, groups."""
     groups = {n: g for n, g in entity.groups.items() if g.persistent}
     found = []
@@ -107,7 +107,7 @@ def _dependency(groups: Groups, name: str) -> Element:
     return element
 
 
-def _dependents(repository: Repository, entity: Entity) -> List[Element]:
+def _dependents(repository: Repository, entity: Entity) -> list[Element]:
     found = []
     for name in entity.groups["dependents"].props if "dependents" in entity.groups else ():
         target = first(entity.groups, "dependents", name)
@@ -170,7 +170,7 @@ def _property(name: str, prop: Prop) -> Element:
     return element
 
 
-def _template(groups: Groups) -> List[Element]:
+def _template(groups: Groups) -> list[Element]:
     element = Element("template")
     for tag in ("common_name", "description"):
         if f"tm_{tag}" in groups:

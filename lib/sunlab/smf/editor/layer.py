@@ -3,7 +3,7 @@
 Of its four layers the lab has two: manifest and admin; nothing installs profiles as a system or a site.
 """
 from fnmatch import fnmatchcase
-from typing import Dict, Iterator, List, NamedTuple, Tuple
+from typing import Iterator, NamedTuple
 
 from sunlab.smf.configd.properties import Groups, Prop
 from sunlab.smf.configd.repository import Entity, Instance
@@ -42,7 +42,7 @@ def layered(entity: Entity) -> Iterator[Layered]:
                 yield Layered(name, prop, value, "admin")
 
 
-def listprop(session: Session, words: Tuple[Word, ...]) -> None:
+def listprop(session: Session, words: tuple[Word, ...]) -> None:
     """[-l layer] [pattern]; layer: all, current, or a layer's name."""
     given = batch.plain(words)
     if given[:1] != ["-l"]:
@@ -54,7 +54,7 @@ def listprop(session: Session, words: Tuple[Word, ...]) -> None:
     if wanted not in ("all", "current", *LAYERS):
         raise Refused(f'Unknown layer "{wanted}".')
     pattern = given[2] if len(given) == 3 else "*"
-    rows: List[Tuple[str, str]] = []
+    rows: list[tuple[str, str]] = []
     for one in layered(session.chosen()):
         path = f"{one.group}/{one.prop}"
         effective = session.chosen().groups[one.group].props[one.prop] == one.value
@@ -65,7 +65,7 @@ def listprop(session: Session, words: Tuple[Word, ...]) -> None:
     propedit.table(session, rows)
 
 
-def delcust(session: Session, words: Tuple[Word, ...]) -> None:
+def delcust(session: Session, words: tuple[Word, ...]) -> None:
     """[-M] [pattern]: administrators' values go, the manifest's come back."""
     given = [w for w in batch.plain(words) if w != "-M"]
     if len(given) > 1:
@@ -90,4 +90,4 @@ def delcust(session: Session, words: Tuple[Word, ...]) -> None:
         session.reply.out(f" Deleting customizations for property: {path}")
 
 
-ACTS: Dict[str, Act] = {"listprop": listprop, "delcust": delcust}
+ACTS: dict[str, Act] = {"listprop": listprop, "delcust": delcust}

@@ -2,7 +2,7 @@
 
 They are kept with the entity, or for all services with svc:/system/svc/global:default. Nobody sends mail in the lab.
 """
-from typing import Dict, Iterator, List, Tuple
+from typing import Iterator
 
 from sunlab.smf.configd.properties import Group, Prop, first
 from sunlab.smf.configd.repository import Entity
@@ -17,9 +17,9 @@ SCHEMES = {"mailto": "smtp", "snmp": "snmp", "syslog": "syslog"}
 KIND = "notify_params"
 
 
-def events_of(text: str) -> List[str]:
+def events_of(text: str) -> list[str]:
     """from-online,to-maintenance; a bare state means both ways, all every state. Raises Refused."""
-    found: List[str] = []
+    found: list[str] = []
     for word in text.split(","):
         if word in SETS:
             found += SETS[word]
@@ -36,14 +36,14 @@ def group_of(event: str, kind: str) -> str:
     return f"{event}_{kind}"
 
 
-def target(session: Session, words: List[str]) -> Tuple[Entity, List[str]]:
+def target(session: Session, words: list[str]) -> tuple[Entity, list[str]]:
     """The entity that -g or the selection names, and the other words."""
     if words[:1] == ["-g"]:
         return session.repository.add_instance(*GLOBAL), words[1:]
     return session.chosen(), words
 
 
-def setnotify(session: Session, words: Tuple[Word, ...]) -> None:
+def setnotify(session: Session, words: tuple[Word, ...]) -> None:
     """[-g] {event,...} uri ..."""
     entity, given = target(session, batch.plain(words))
     if len(given) < 2:
@@ -60,7 +60,7 @@ def setnotify(session: Session, words: Tuple[Word, ...]) -> None:
             session.repository.put_group(entity, group_of(event, SCHEMES[scheme]), Group(KIND, parameters(rest)))
 
 
-def parameters(rest: str) -> Dict[str, Prop]:
+def parameters(rest: str) -> dict[str, Prop]:
     """mailto:ADDRESS[?HEADER=VALUE&...], mailto:active, snmp:inactive, ..."""
     if rest in ("", "active", "inactive"):
         return {"active": Prop("boolean", ("false" if rest == "inactive" else "true",))}
@@ -72,14 +72,14 @@ def parameters(rest: str) -> Dict[str, Prop]:
     return found
 
 
-def listnotify(session: Session, words: Tuple[Word, ...]) -> None:
+def listnotify(session: Session, words: tuple[Word, ...]) -> None:
     """[-g] [event,...]"""
     entity, given = target(session, batch.plain(words))
     for line in listed(entity, events_of(given[0] if given else "all")):
         session.reply.out(line)
 
 
-def listed(entity: Entity, events: List[str]) -> Iterator[str]:
+def listed(entity: Entity, events: list[str]) -> Iterator[str]:
     for event in events:
         for kind in sorted(SCHEMES.values()):
             group = entity.groups.get(group_of(event, kind))
@@ -90,7 +90,7 @@ def listed(entity: Entity, events: List[str]) -> Iterator[str]:
                 yield from (f"            {n}: {p.values[0]}" for n, p in group.props.items() if n != "active")
 
 
-def delnotify(session: Session, words: Tuple[Word, ...]) -> None:
+def delnotify(session: Session, words: tuple[Word, ...]) -> None:
     """[-g] event,..."""
     entity, given = target(session, batch.plain(words))
     if len(given) != 1:
@@ -102,4 +102,4 @@ def delnotify(session: Session, words: Tuple[Word, ...]) -> None:
                 session.repository.delete_group(entity, group_of(event, kind))
 
 
-ACTS: Dict[str, Act] = {"setnotify": setnotify, "listnotify": listnotify, "delnotify": delnotify}
+ACTS: dict[str, Act] = {"setnotify": setnotify, "listnotify": listnotify, "delnotify": delnotify}

@@ -1,6 +1,6 @@
 """svccfg's subcommands about property groups and properties (svccfg(8); svccfg_libscf.c)."""
 from fnmatch import fnmatchcase
-from typing import Dict, List, Optional, Tuple
+from typing import Optional
 
 from sunlab.smf.configd.fmri import is_valid_fmri, is_valid_name
 from sunlab.smf.configd.properties import READABLE, TYPES, Group, Groups, Prop, canonical, quoted, value_error
@@ -16,7 +16,7 @@ STRINGS = ("astring", "ustring")
 # --- groups
 
 
-def addpg(session: Session, words: Tuple[Word, ...]) -> None:
+def addpg(session: Session, words: tuple[Word, ...]) -> None:
     name, kind, *rest = operands(words, 2, 3)
     entity = session.to_change()
     for letter in "".join(rest):
@@ -30,14 +30,14 @@ def addpg(session: Session, words: Tuple[Word, ...]) -> None:
     session.repository.put_group(entity, name, Group(kind, {}, persistent="P" not in "".join(rest)[-1:]))
 
 
-def delpg(session: Session, words: Tuple[Word, ...]) -> None:
+def delpg(session: Session, words: tuple[Word, ...]) -> None:
     name = operands(words, 1, 1)[0]
     if "/" in name:
         raise Refused(f'Invalid property group name "{name}".')
     delete(session, name)
 
 
-def delprop(session: Session, words: Tuple[Word, ...]) -> None:
+def delprop(session: Session, words: tuple[Word, ...]) -> None:
     delete(session, operands(words, 1, 1)[0])
 
 
@@ -64,7 +64,7 @@ def existing(entity: Entity, group: str) -> Group:
 # --- values
 
 
-def setprop(session: Session, words: Tuple[Word, ...]) -> None:
+def setprop(session: Session, words: tuple[Word, ...]) -> None:
     given = batch.assignment(words)
     entity = session.to_change()
     group, prop = named(session, given.path)
@@ -80,14 +80,14 @@ def setprop(session: Session, words: Tuple[Word, ...]) -> None:
     store(session, group, prop, kind, listed(given, kind))
 
 
-def listed(given: Assignment, kind: str) -> List[str]:
+def listed(given: Assignment, kind: str) -> list[str]:
     """The values; several strings must each be quoted."""
     if given.listed and kind in STRINGS and any(w.kind != "string" for w in given.values):
         raise Refused("Multiple string values or string values with spaces must be quoted with '\"'.")
     return [batch.bare(w) for w in given.values]
 
 
-def named(session: Session, path: str) -> Tuple[str, str]:
+def named(session: Session, path: str) -> tuple[str, str]:
     group, slash, prop = path.partition("/")
     if not slash:
         raise Refused("Property names must contain a `/'.")
@@ -113,7 +113,7 @@ def inherited(entity: Entity, group: str, prop: str) -> Optional[str]:
     return found.type if found is not None else None
 
 
-def store(session: Session, group: str, prop: str, kind: str, values: List[str]) -> None:
+def store(session: Session, group: str, prop: str, kind: str, values: list[str]) -> None:
     entity = session.chosen()
     for value in values:
         wrong = value_error(kind, value)
@@ -129,7 +129,7 @@ def store(session: Session, group: str, prop: str, kind: str, values: List[str])
         session.startd.load([entity.fmri])        # immediate, not by snapshot
 
 
-def addpropvalue(session: Session, words: Tuple[Word, ...]) -> None:
+def addpropvalue(session: Session, words: tuple[Word, ...]) -> None:
     path, *rest = operands(words, 2, 3)
     add_value(session, path, rest[0] if len(rest) == 2 else None, rest[-1])
 
@@ -147,7 +147,7 @@ def add_value(session: Session, path: str, given: Optional[str], value: str) -> 
     store(session, group, prop, before.type, [*before.values, value])
 
 
-def delpropvalue(session: Session, words: Tuple[Word, ...]) -> None:
+def delpropvalue(session: Session, words: tuple[Word, ...]) -> None:
     path, pattern = operands(words, 2, 2)
     delete_value(session, path, pattern)
 
@@ -164,15 +164,15 @@ def delete_value(session: Session, path: str, pattern: str) -> None:
 # --- the environment of methods
 
 
-def setenv(session: Session, words: Tuple[Word, ...]) -> None:
+def setenv(session: Session, words: tuple[Word, ...]) -> None:
     change_environment(session, words, 2)
 
 
-def unsetenv(session: Session, words: Tuple[Word, ...]) -> None:
+def unsetenv(session: Session, words: tuple[Word, ...]) -> None:
     change_environment(session, words, 1)
 
 
-def change_environment(session: Session, words: Tuple[Word, ...], count: int) -> None:
+def change_environment(session: Session, words: tuple[Word, ...], count: int) -> None:
     """[-s | -i | -m method] NAME [value]: of the whole service or instance, of a method, or of the start method."""
     try:
         found, given = split(batch.plain(words), "sim:")
@@ -196,7 +196,7 @@ def change_environment(session: Session, words: Tuple[Word, ...], count: int) ->
         session.entity = chosen
 
 
-def environment_group(session: Session, options: Dict[str, str], make: bool) -> str:
+def environment_group(session: Session, options: dict[str, str], make: bool) -> str:
     """The group whose environment it is; the entity that has it becomes the selected one."""
     entity = session.chosen()
     if "-i" in options and not isinstance(entity, Instance):
@@ -215,7 +215,7 @@ def environment_group(session: Session, options: Dict[str, str], make: bool) -> 
             session.need(session.caller.may_change(entity, "method_context", "framework"))
             session.repository.put_group(entity, "method_context", Group("framework", {}))
         return "method_context"
-    candidates: List[Entity] = [entity, entity.service] if isinstance(entity, Instance) else [entity]
+    candidates: list[Entity] = [entity, entity.service] if isinstance(entity, Instance) else [entity]
     for candidate in candidates:
         for name in ("start", "inetd_start"):
             if name in candidate.groups and candidate.groups[name].type == "method":
@@ -234,13 +234,13 @@ def shown(session: Session) -> Groups:
     return entity.groups
 
 
-def listpg(session: Session, words: Tuple[Word, ...]) -> None:
+def listpg(session: Session, words: tuple[Word, ...]) -> None:
     given = operands(words, 0, 1)
     table(session, [(name, group_text(group)) for name, group in shown(session).items()
                     if not given or fnmatchcase(name, given[0])])
 
 
-def listprop(session: Session, words: Tuple[Word, ...]) -> None:
+def listprop(session: Session, words: tuple[Word, ...]) -> None:
     given = operands(words, 0, 1)
     rows = []
     for name, group in shown(session).items():
@@ -254,7 +254,7 @@ def listprop(session: Session, words: Tuple[Word, ...]) -> None:
     table(session, rows)
 
 
-def table(session: Session, rows: List[Tuple[str, str]]) -> None:
+def table(session: Session, rows: list[tuple[str, str]]) -> None:
     width = max((len(name) for name, _ in rows), default=0)
     for name, text in rows:
         session.reply.out(f"{name:<{width}}  {text}")
@@ -271,6 +271,6 @@ def value_text(prop: Prop) -> str:
     return f"{prop.type:<7} " + "".join(f" {v}" for v in told)
 
 
-ACTS: Dict[str, Act] = {
+ACTS: dict[str, Act] = {
     "addpg": addpg, "delpg": delpg, "setprop": setprop, "delprop": delprop, "addpropvalue": addpropvalue,
     "delpropvalue": delpropvalue, "setenv": setenv, "unsetenv": unsetenv, "listpg": listpg, "listprop": listprop}

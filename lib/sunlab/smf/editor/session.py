@@ -1,6 +1,6 @@
 """One run of svccfg, as its subcommands see it."""
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Callable, Iterator, List, Optional, Tuple
+from typing import TYPE_CHECKING, Callable, Iterator, Optional
 
 from sunlab.smf.configd.authorise import Caller
 from sunlab.smf.configd.repository import Entity, Instance
@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from sunlab.smf.interface import Startd
     from sunlab.smf.request import Reply, Request
 
-Act = Callable[["Session", Tuple[Word, ...]], None]
+Act = Callable[["Session", tuple[Word, ...]], None]
 
 
 class Session:
@@ -29,7 +29,7 @@ class Session:
         self.checks = False         # import passes over what is as it was imported last
         self.source = ""            # the commands' file; empty: they are operands
         self.line = 1
-        self.taken_up: List[Instance] = []      # new instances that got general/enabled in this run
+        self.taken_up: list[Instance] = []      # new instances that got general/enabled in this run
 
     def say(self, text: str) -> None:
         """A message for stderr, with the place of the command that it is about (svccfg_main.c, vmessage)."""
@@ -70,7 +70,7 @@ class Session:
             os.seteuid(0)
 
 
-def operands(words: Tuple[Word, ...], least: int, most: int) -> List[str]:
+def operands(words: tuple[Word, ...], least: int, most: int) -> list[str]:
     """So many words. Raises SyntaxWrong."""
     found = batch.plain(words)
     if not least <= len(found) <= most:

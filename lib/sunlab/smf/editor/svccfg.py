@@ -3,7 +3,7 @@
 What the subcommands do is in entities.py (services and instances), propedit.py (their properties) and bundle.py
 (manifests and profiles).
 """
-from typing import TYPE_CHECKING, Dict, Tuple
+from typing import TYPE_CHECKING
 
 from sunlab.smf.configd.repository import Instance
 from sunlab.smf.editor import batch, entities
@@ -63,7 +63,7 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
     return 0
 
 
-def carry_out(session: Session, words: Tuple[Word, ...]) -> bool:
+def carry_out(session: Session, words: tuple[Word, ...]) -> bool:
     """One subcommand; False ends the run. Raises Refused."""
     name = batch.bare(words[0]) if words[0].kind in ("word", "string") else ""
     if name in ("end", "exit", "quit"):
@@ -91,10 +91,10 @@ def find_half_written(session: Session) -> None:
         session.startd.queue.append(Asked(instance.text, "maintenance", "invalid_dependency"))
 
 
-def acts(layers: bool) -> Dict[str, Act]:
+def acts(layers: bool) -> dict[str, Act]:
     """The subcommands of this platform. Their modules are imported when svccfg is first asked for."""
     from sunlab.smf.editor import bundle, notify, propedit
-    found: Dict[str, Act] = {**entities.ACTS, **propedit.ACTS, **bundle.ACTS, **notify.ACTS}
+    found: dict[str, Act] = {**entities.ACTS, **propedit.ACTS, **bundle.ACTS, **notify.ACTS}
     if layers:
         from sunlab.smf.editor import layer
         found.update(layer.ACTS)

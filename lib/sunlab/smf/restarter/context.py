@@ -6,7 +6,7 @@ import grp
 import os
 import pwd
 import re
-from typing import Dict, List, NamedTuple, Optional, Tuple
+from typing import NamedTuple, Optional
 
 from sunlab.smf.configd.properties import Groups, first, values
 
@@ -21,10 +21,10 @@ class ContextInvalid(Exception):
 
 class Context(NamedTuple):
     folder: str = "/"
-    environment: Dict[str, str] = {}
+    environment: dict[str, str] = {}
     uid: int = 0
     gid: int = 0
-    groups: Optional[List[int]] = None      # None: stay what svc.startd is
+    groups: Optional[list[int]] = None      # None: stay what svc.startd is
     unmodelled: str = ""                    # what the lab leaves without effect, to be said in the log
 
 
@@ -62,7 +62,7 @@ def read(view: Groups, method: str) -> Context:
                    entry.pw_uid, gid, groups, unmodelled)
 
 
-def host_environment(path: str) -> Dict[str, str]:
+def host_environment(path: str) -> dict[str, str]:
     """The variables of /etc/default/init, which every method gets (startd/env.c, init_env)."""
     try:
         with open(path, encoding="utf-8") as file:
@@ -74,7 +74,7 @@ def host_environment(path: str) -> Dict[str, str]:
             if name and equals and name != "CMASK" and not name.startswith("SMF_")}
 
 
-def _environment(view: Groups, method: str) -> Tuple[str, ...]:
+def _environment(view: Groups, method: str) -> tuple[str, ...]:
     """The method's own variables replace the instance's, all of them."""
     own = view.get(method)
     return values(view, method if own is not None and "environment" in own.props else "method_context", "environment")

@@ -9,7 +9,7 @@ import errno
 import os
 import signal
 import struct
-from typing import Callable, Dict, List, Mapping, NamedTuple, Optional, Sequence
+from typing import Callable, Mapping, NamedTuple, Optional, Sequence
 
 CLONE3 = 435
 CLONE_INTO_CGROUP = 0x200000000
@@ -31,7 +31,7 @@ class Contracts:
         self.root = root
         if not os.path.exists(os.path.join(root, "cgroup.procs")):
             raise ContractUnavailable(f"{root} is not a cgroup v2 directory: bind one there before svc.startd starts")
-        self.events: Dict[int, int] = {}        # contract -> file descriptor of its cgroup.events
+        self.events: dict[int, int] = {}        # contract -> file descriptor of its cgroup.events
         self.last = max([int(n) for n in os.listdir(root) if n.isdigit()], default=0)
 
     def path(self, contract: int, name: str = "") -> str:
@@ -60,7 +60,7 @@ class Contracts:
         descriptor = self.events.get(contract)
         return descriptor is not None and b"populated 1" in os.pread(descriptor, 256, 0)
 
-    def members(self, contract: int) -> List[int]:
+    def members(self, contract: int) -> list[int]:
         try:
             with open(self.path(contract, "cgroup.procs"), encoding="ascii") as file:
                 return [int(line) for line in file]

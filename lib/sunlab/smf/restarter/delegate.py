@@ -2,7 +2,7 @@
 
 The graph stays svc.startd's: what is satisfied, who goes down before whom. States change when the restarter says so.
 """
-from typing import TYPE_CHECKING, List, Set
+from typing import TYPE_CHECKING
 
 from sunlab.smf.configd.fmri import MASTER
 from sunlab.smf.restarter.orders import Asked, Bound, Enabled, Event, Reported, TakeStart, Tell, Unbound
@@ -24,7 +24,7 @@ class Delegates:
 
     def __init__(self, machine: "Machine") -> None:
         self.machine = machine
-        self.bound: Set[str] = set()
+        self.bound: set[str] = set()
 
     def heard(self, event: Event) -> bool:
         """Is it something between a restarter and us? Then it has been dealt with."""
@@ -54,7 +54,7 @@ class Delegates:
             unit.told = what
             self.machine.orders.append(Tell(unit.fmri, unit.spec.restarter, what, unit.enabled, unit.state, detail))
 
-    def run_by(self, restarter: str) -> List[Unit]:
+    def run_by(self, restarter: str) -> list[Unit]:
         return [unit for unit in self.machine.units.values() if unit.spec.restarter == restarter]
 
     def bind(self, restarter: str) -> None:

@@ -2,7 +2,7 @@
 
 A verdict is 1 (satisfied), 0 (not now, but it may still come) or -1 (it cannot come without an administrator).
 """
-from typing import Callable, Dict, FrozenSet, Iterator, List, Set, Tuple
+from typing import Callable, Iterator
 
 from sunlab.smf.restarter.spec import FILE, Dependency, Spec
 
@@ -32,9 +32,9 @@ class Vertex:
 
 class Graph:
     def __init__(self, exists: Callable[[str], bool]) -> None:
-        self.vertices: Dict[str, Vertex] = {}
-        self.services: Dict[str, Set[str]] = {}
-        self.citing: Dict[str, Set[str]] = {}       # entity -> the instances that name it
+        self.vertices: dict[str, Vertex] = {}
+        self.services: dict[str, set[str]] = {}
+        self.citing: dict[str, set[str]] = {}       # entity -> the instances that name it
         self.exists = exists
 
     def put(self, vertex: Vertex) -> None:
@@ -54,13 +54,13 @@ class Graph:
             for entity in dependency.entities:
                 self.citing[entity].discard(fmri)
 
-    def instances(self, entity: str) -> List[str]:
+    def instances(self, entity: str) -> list[str]:
         """The instances that an entity stands for (none for a file)."""
         if entity in self.vertices:
             return [entity]
         return sorted(self.services.get(entity, ()))
 
-    def dependents(self, fmri: str) -> Iterator[Tuple[Vertex, Dependency]]:
+    def dependents(self, fmri: str) -> Iterator[tuple[Vertex, Dependency]]:
         """Everybody who cites this instance, itself or through its service, with the group that does."""
         service = service_of(fmri)
         names = self.citing.get(fmri, set()) | self.citing.get(service, set())
@@ -69,12 +69,12 @@ class Graph:
                 if fmri in dependency.entities or service in dependency.entities:
                     yield self.vertices[name], dependency
 
-    def satisfied(self, fmri: str, seen: FrozenSet[str] = frozenset()) -> int:
+    def satisfied(self, fmri: str, seen: frozenset[str] = frozenset()) -> int:
         """May this instance run, as far as its dependencies go?"""
         verdicts = [self.group(d, seen | {fmri}) for d in self.vertices[fmri].spec.dependencies]
         return min(verdicts, default=1)
 
-    def group(self, dependency: Dependency, seen: FrozenSet[str] = frozenset()) -> int:
+    def group(self, dependency: Dependency, seen: frozenset[str] = frozenset()) -> int:
         if dependency.grouping == "exclude_all":
             return min((self._excluded(e) for e in dependency.entities), default=1)
         verdicts = [self.entity(e, seen) for e in dependency.entities]
@@ -84,12 +84,12 @@ class Graph:
             return max(verdicts, default=1)
         return min((0 if v == 0 else 1 for v in verdicts), default=1)
 
-    def entity(self, entity: str, seen: FrozenSet[str]) -> int:
+    def entity(self, entity: str, seen: frozenset[str]) -> int:
         if entity.startswith(FILE):
             return 1 if self.exists(entity[len(FILE):]) else -1
         return max((self._instance(i, seen) for i in self.instances(entity)), default=-1)
 
-    def _instance(self, fmri: str, seen: FrozenSet[str]) -> int:
+    def _instance(self, fmri: str, seen: frozenset[str]) -> int:
         vertex = self.vertices[fmri]
         if vertex.to_disable:
             return -1
@@ -126,7 +126,7 @@ class Graph:
                 ahead += self.requires(name)
         return False
 
-    def requires(self, fmri: str) -> List[str]:
+    def requires(self, fmri: str) -> list[str]:
         """The instances that it depends on itself; exclude_all groups are no such edge."""
         return [i for d in self.vertices[fmri].spec.dependencies if d.grouping != "exclude_all"
                 for e in d.entities for i in self.instances(e)]
@@ -145,9 +145,9 @@ class Graph:
         return not any(pulls(dependency) and vertex.running and vertex.to_offline
                        for vertex, dependency in self.dependents(fmri))
 
-    def downstream(self, fmri: str) -> List[str]:
+    def downstream(self, fmri: str) -> list[str]:
         """Who may have become satisfied, or unsatisfiable, by a change of this instance, nearest first."""
-        found: List[str] = []
+        found: list[str] = []
         ahead = [fmri]
         while ahead:
             for vertex, _ in self.dependents(ahead.pop(0)):

@@ -3,7 +3,7 @@
 No clock, file or process in here: `now` (monotonic seconds) comes with each event, methods and contracts are somebody
 else's. Events and orders are in orders.py. An event about an instance that is in transition waits until that has ended.
 """
-from typing import Callable, Dict, List, Mapping, Optional
+from typing import Callable, Mapping, Optional
 
 from sunlab.smf.configd.fmri import GOALS, MASTER
 from sunlab.smf.restarter import graph as g
@@ -38,7 +38,7 @@ class Machine:
     def __init__(self, throttle: Throttle, exits: Mapping[int, str], exists: Callable[[str], bool],
                  deserted: Callable[[str], bool]) -> None:
         self.graph = g.Graph(exists)
-        self.units: Dict[str, Unit] = {}
+        self.units: dict[str, Unit] = {}
         self.delegates = Delegates(self)
         self.throttle = throttle
         self.exits = exits                      # what the platform's special exit statuses mean (unit.verdict)
@@ -46,11 +46,11 @@ class Machine:
         self.propagation = Propagation(self)
         self.ending = False                     # halt(8) has ended svc.startd: nothing is started any more
         self.now = 0.0
-        self.orders: List[Order] = []
+        self.orders: list[Order] = []
         self.blocker: Optional[Unit] = None     # see hold_methods
-        self.held: List[Run] = []
+        self.held: list[Run] = []
 
-    def step(self, now: float, event: Event) -> List[Order]:
+    def step(self, now: float, event: Event) -> list[Order]:
         self.now = now
         self.orders = []
         if isinstance(event, Loaded):

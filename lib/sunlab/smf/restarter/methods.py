@@ -7,7 +7,7 @@ import os
 import re
 import signal
 import time
-from typing import Callable, Dict, List, NamedTuple, Optional
+from typing import Callable, NamedTuple, Optional
 
 from sunlab.smf.configd.fmri import MASTER, log_name, parse
 from sunlab.smf.configd.properties import Groups, first
@@ -67,13 +67,13 @@ class Methods:
         self.paths = paths
         self.zone = zone
         self.report = report
-        self.running: Dict[str, Running] = {}
-        self.primary: Dict[str, int] = {}           # instance -> its service contract
-        self.children: Dict[int, str] = {}          # pid of a child service's process -> instance
-        self.pids: Dict[int, Running] = {}
-        self.transient: Dict[str, int] = {}         # instance -> contract of a method in hand that is not its service's
-        self.starts: Dict[str, Start] = {}          # instance -> its last start method
-        self.ended: Dict[str, MethodDone] = {}      # instance -> how its last method ended
+        self.running: dict[str, Running] = {}
+        self.primary: dict[str, int] = {}           # instance -> its service contract
+        self.children: dict[int, str] = {}          # pid of a child service's process -> instance
+        self.pids: dict[int, Running] = {}
+        self.transient: dict[str, int] = {}         # instance -> contract of a method in hand that is not its service's
+        self.starts: dict[str, Start] = {}          # instance -> its last start method
+        self.ended: dict[str, MethodDone] = {}      # instance -> how its last method ended
         self.notices = Notices(paths.logs, paths.syslog)
         self.environment = context_of.host_environment(paths.environment)      # read once, as svc.startd starts
 
@@ -297,7 +297,7 @@ class Methods:
         name = parse(fmri)
         return self.repository.instance(name) if name is not None else None
 
-    def look(self, instance: Instance, other: Optional[str], group: str, name: str) -> Optional[List[str]]:
+    def look(self, instance: Instance, other: Optional[str], group: str, name: str) -> Optional[list[str]]:
         """A token's property: in the running snapshot, then in the current values."""
         target = instance if other is None else self.instance(other)
         if target is None:

@@ -5,7 +5,6 @@ import os
 import socket
 import time
 from collections import deque
-from typing import Deque
 
 from sunlab.smf.restarter.orders import MethodDone
 from sunlab.syslog.message import FACILITIES, LEVELS, LONG, id_of
@@ -18,7 +17,7 @@ class Notices:
     def __init__(self, folder: str, door: str = DOOR) -> None:
         self.path = os.path.join(folder, "svc.startd.log")
         self.door = door
-        self.waiting: Deque[bytes] = deque(maxlen=200)      # until syslogd listens: Solaris' kernel keeps them so long
+        self.waiting: deque[bytes] = deque(maxlen=200)      # until syslogd listens: Solaris' kernel keeps them so long
 
     def tell(self, level: str, form: str, *values: object) -> None:
         """`form`: svc.startd's own printf(3C) format, from which the message ID is made."""

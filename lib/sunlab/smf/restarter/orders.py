@@ -1,5 +1,5 @@
 """What can happen to svc.startd's machine, and what it can ask for."""
-from typing import NamedTuple, Tuple, Union
+from typing import NamedTuple, Union
 
 from sunlab.smf.restarter.spec import Spec
 
@@ -13,7 +13,7 @@ class Configured(NamedTuple):
 
 class Loaded(NamedTuple):
     """Several instances at once (boot, import): all are known before any is judged."""
-    instances: Tuple[Configured, ...]
+    instances: tuple[Configured, ...]
     fmri: str = ""
 
 

@@ -5,7 +5,7 @@ administrator has disabled, and `to_offline` on that one and on the running depe
 dependent whose start method still runs is neither waited for nor stopped later, and only reaching a state that is not
 running removes a mark: an enable does not.
 """
-from typing import Dict, Protocol
+from typing import Protocol
 
 from sunlab.smf.restarter import graph as g
 from sunlab.smf.restarter.unit import Unit
@@ -14,7 +14,7 @@ from sunlab.smf.restarter.unit import Unit
 class Restarter(Protocol):
     """The restarter's half of the machine, which takes the graph's events."""
     graph: g.Graph
-    units: Dict[str, Unit]
+    units: dict[str, Unit]
 
     def send_enable(self, unit: Unit) -> None: ...
 

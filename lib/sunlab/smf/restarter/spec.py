@@ -1,5 +1,5 @@
 """What svc.startd needs to know of an instance, read from its running snapshot (svc.startd(8), smf_method(7)). Pure."""
-from typing import FrozenSet, NamedTuple, Optional, Tuple
+from typing import NamedTuple, Optional
 
 from sunlab.smf.configd.fmri import MASTER, parse
 from sunlab.smf.configd.properties import NO_LIMIT, Groups, first, values
@@ -14,16 +14,16 @@ class Dependency(NamedTuple):
     name: str
     grouping: str
     restart_on: str
-    entities: Tuple[str, ...]       # canonical FMRIs of services or instances, or file://localhost/PATH
+    entities: tuple[str, ...]       # canonical FMRIs of services or instances, or file://localhost/PATH
 
 
 class Spec(NamedTuple):
     duration: str = "contract"      # contract, transient or child
-    dependencies: Tuple[Dependency, ...] = ()
+    dependencies: tuple[Dependency, ...] = ()
     invalid: bool = False           # a dependency group that cannot be read
-    events: FrozenSet[str] = frozenset(("exit", "signal", "core", "hwerr"))     # that stop the instance
+    events: frozenset[str] = frozenset(("exit", "signal", "core", "hwerr"))     # that stop the instance
     timeout_retry: bool = True
-    critical: Optional[Tuple[int, float]] = None    # (starts, mean gap in seconds) of this instance's own rule
+    critical: Optional[tuple[int, float]] = None    # (starts, mean gap in seconds) of this instance's own rule
     restarter: str = MASTER
     stopped_by_kill: bool = False   # its stop method is :kill
 

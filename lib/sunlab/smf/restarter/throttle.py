@@ -1,5 +1,5 @@
 """When is an instance restarting too quickly? (startd.h, startd/method.c; the rule differs by platform). Pure."""
-from typing import List, NamedTuple, Optional, Tuple
+from typing import NamedTuple, Optional
 
 from sunlab.platform import Platform
 
@@ -12,7 +12,7 @@ class Throttle(NamedTuple):
     span_s: float
     child_count: int        # failed exits of a child service, more than one a second, that delay its next start by 1 s
 
-    def critical(self, begun: List[float], own: Optional[Tuple[int, float]]) -> bool:
+    def critical(self, begun: list[float], own: Optional[tuple[int, float]]) -> bool:
         """`begun`: all attempts since the counter was reset, the present one last. `own`: the instance's own rule,
         a number of starts and the mean gap between them that is too short.
         """

@@ -1,5 +1,5 @@
 """An instance as svc.startd's machine holds it, and what the end of one of its methods means. Pure."""
-from typing import Callable, List, Mapping
+from typing import Callable, Mapping
 
 from sunlab.smf.restarter.graph import Vertex
 from sunlab.smf.restarter.orders import MethodDone
@@ -19,9 +19,9 @@ class Unit(Vertex):
         self.cause = "restart"          # what that stop is to dependents: error or restart
         self.goal_aux = "none"
         self.failures = 0               # of the method in hand, in a row
-        self.starts: List[float] = []
-        self.exits: List[float] = []    # failed exits of a child service
-        self.waiting: List[Callable[[], None]] = []
+        self.starts: list[float] = []
+        self.exits: list[float] = []    # failed exits of a child service
+        self.waiting: list[Callable[[], None]] = []
         self.delayed = False
         self.cycle = False
         self.told = ""                  # the last event sent to a restarter other than svc.startd

@@ -3,7 +3,7 @@
 An instance that is offline has the causes of what it waits for; any other that does not run is its own cause.
 """
 import os
-from typing import Dict, List, Optional, Tuple
+from typing import Optional
 
 from sunlab.smf.configd.fmri import MASTER, parse
 from sunlab.smf.configd.properties import first, values
@@ -30,9 +30,9 @@ class Node:
         self.status = int(said("start_method_waitstatus", "0"))
         self.since = float(said("state_timestamp", "0"))
         self.logfile = said("logfile", "")
-        self.causes: Optional[Dict[str, Optional[Node]]] = None     # cause -> next hop towards it; None: itself
-        self.absent: List[str] = []             # entities that are not there
-        self.waiting: Dict[str, Node] = {}      # who waits for it, directly
+        self.causes: Optional[dict[str, Optional[Node]]] = None     # cause -> next hop towards it; None: itself
+        self.absent: list[str] = []             # entities that are not there
+        self.waiting: dict[str, Node] = {}      # who waits for it, directly
         self.restarter_bad = ""                 # invalid or absent
         self.active = False
 
@@ -58,8 +58,8 @@ class Node:
 class Analysis:
     def __init__(self, repository: Repository) -> None:
         self.repository = repository
-        self.nodes: Dict[str, Node] = {}
-        self.causes: Dict[str, Node] = {}       # what keeps itself or others from running
+        self.nodes: dict[str, Node] = {}
+        self.causes: dict[str, Node] = {}       # what keeps itself or others from running
         for instance in repository.instances():
             state = first(instance.groups, "restarter", "state")
             if state and state not in RUNNING:
@@ -71,9 +71,9 @@ class Analysis:
             self.nodes[name] = Node(instance)
         return self.nodes[name]
 
-    def impact(self, node: Node) -> List[Node]:
+    def impact(self, node: Node) -> list[Node]:
         """Who does not run because of it, directly and through others."""
-        found: Dict[str, Node] = {}
+        found: dict[str, Node] = {}
         ahead = list(node.waiting.values())
         while ahead:
             one = ahead.pop(0)
@@ -82,9 +82,9 @@ class Analysis:
                 ahead += one.waiting.values()
         return list(found.values())
 
-    def path(self, node: Node, cause: str) -> List[Node]:
+    def path(self, node: Node, cause: str) -> list[Node]:
         """From what `node` waits for to the cause."""
-        found: List[Node] = []
+        found: list[Node] = []
         hop = (node.causes or {}).get(cause)
         while hop is not None and hop not in found:
             found.append(hop)
@@ -139,7 +139,7 @@ class Analysis:
             else:
                 self._services(node, grouping, entities)
 
-    def _services(self, node: Node, grouping: str, entities: Tuple[str, ...]) -> None:
+    def _services(self, node: Node, grouping: str, entities: tuple[str, ...]) -> None:
         found = [(entity, self._instances(entity)) for entity in entities]
         if grouping == "require_any" and any(one.runs for _, ones in found for one in ones or ()):
             return
@@ -152,7 +152,7 @@ class Analysis:
                 self._add(node, one)
 
     @staticmethod
-    def _guilty(grouping: str, ones: List[Node]) -> List[Node]:
+    def _guilty(grouping: str, ones: list[Node]) -> list[Node]:
         """Which instances of an entity keep the group from being satisfied."""
         if grouping == "exclude_all":
             return [one for one in ones if one.runs]
@@ -162,7 +162,7 @@ class Analysis:
             return []
         return [one for one in ones if not one.runs]
 
-    def _instances(self, entity: str) -> Optional[List[Node]]:
+    def _instances(self, entity: str) -> Optional[list[Node]]:
         """None: there is no such service or instance."""
         name = parse(entity)
         found = self.repository.find(name) if name is not None else None

@@ -1,7 +1,7 @@
 """svcs -x: why an instance does not run, and what that keeps from running, in words (svcs's explain.c)."""
 import signal
 import time
-from typing import TYPE_CHECKING, Collection, Iterator, List, NamedTuple
+from typing import TYPE_CHECKING, Collection, Iterator, NamedTuple
 
 from sunlab.smf.configd.fmri import parse
 from sunlab.smf.configd.properties import first
@@ -35,7 +35,7 @@ class Cause(NamedTuple):
     path: str = ""      # the cause to whom -v shows the way
 
 
-def run(startd: "Startd", operands: List[str], options: Collection[str], reply: "Reply") -> int:
+def run(startd: "Startd", operands: list[str], options: Collection[str], reply: "Reply") -> int:
     good = True
     analysis = Analysis(startd.repository)
     if operands:
@@ -82,7 +82,7 @@ def _see(instance: Instance, verbose: bool) -> Iterator[str]:
             yield f"   See: {first(view, name, 'uri')}"
 
 
-def _impact(node: Node, impact: List[Node], verbose: bool) -> Iterator[str]:
+def _impact(node: Node, impact: list[Node], verbose: bool) -> Iterator[str]:
     if not impact:
         yield "Impact: None." if node.runs else "Impact: This service is not running."
         return
@@ -95,7 +95,7 @@ def _impact(node: Node, impact: List[Node], verbose: bool) -> Iterator[str]:
 # --- reasons
 
 
-def reasons(analysis: Analysis, node: Node) -> List[Cause]:
+def reasons(analysis: Analysis, node: Node) -> list[Cause]:
     if node.state == "online":
         return []
     if node.state == "uninitialized":
@@ -164,7 +164,7 @@ def _ended(status: int) -> str:
     return f"died on {name} ({number})" if known else f"died on signal {number}"
 
 
-def _offline(analysis: Analysis, node: Node) -> List[Cause]:
+def _offline(analysis: Analysis, node: Node) -> list[Cause]:
     """What is absent, then whatever keeps it down at the end of each chain."""
     causes = node.causes or {}
     if not node.absent and list(causes) == [node.fmri]:

@@ -1,7 +1,7 @@
 """svcs -l, -d and -D: one instance in full, what it depends on, and who depends on it."""
 import os
 import time
-from typing import TYPE_CHECKING, Collection, Dict, Iterator, List
+from typing import TYPE_CHECKING, Collection, Iterator
 
 from sunlab.smf.configd.fmri import MASTER, parse
 from sunlab.smf.configd.properties import READABLE, Groups, first, quoted, values
@@ -17,7 +17,7 @@ def common_name(instance: Instance) -> str:
     return first(instance.current(), "tm_common_name", "C")
 
 
-def named(startd: "Startd", entity: str) -> List[Instance]:
+def named(startd: "Startd", entity: str) -> list[Instance]:
     """The instances that an entity of a dependency stands for."""
     name = parse(entity)
     if name is None:
@@ -28,7 +28,7 @@ def named(startd: "Startd", entity: str) -> List[Instance]:
     return [i for i in service.instances.values() if name.instance in (None, i.name)]
 
 
-def dependency_groups(view: Groups) -> List[str]:
+def dependency_groups(view: Groups) -> list[str]:
     return [name for name, group in view.items() if group.type == "dependency"]
 
 
@@ -39,7 +39,7 @@ def dependency_entities(view: Groups) -> Iterator[str]:
             yield from values(view, name, "entities")
 
 
-def dependencies(startd: "Startd", instance: Instance, found: List[Instance], good: bool) -> bool:
+def dependencies(startd: "Startd", instance: Instance, found: list[Instance], good: bool) -> bool:
     """Adds the instances that it depends on; the answer is whether svcs -d is content (list_svc_or_inst_fmri).
 
     A file or a service that is not there makes it discontent, a service that is there makes up for what was before.
@@ -58,12 +58,12 @@ class Dependents:
     """Who depends on an instance, or on its service. Reads every instance once."""
 
     def __init__(self, startd: "Startd") -> None:
-        self._citing: Dict[str, List[Instance]] = {}
+        self._citing: dict[str, list[Instance]] = {}
         for other in startd.repository.instances():
             for cited in {str(parse(e)) for e in dependency_entities(other.running())}:
                 self._citing.setdefault(cited, []).append(other)
 
-    def of(self, instance: Instance) -> List[Instance]:
+    def of(self, instance: Instance) -> list[Instance]:
         own = str(instance.fmri)
         found = self._citing.get(own, []) + self._citing.get(service_of(own), [])
         return list({id(one): one for one in found}.values())

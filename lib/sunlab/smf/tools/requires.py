@@ -1,5 +1,5 @@
 """svcadm enable -r: an instance and all that it requires (svcadm.c, enable_fmri_rec)."""
-from typing import TYPE_CHECKING, List
+from typing import TYPE_CHECKING
 
 from sunlab.smf.configd.fmri import MASTER, parse
 from sunlab.smf.configd.properties import first, values
@@ -11,14 +11,14 @@ if TYPE_CHECKING:
     from sunlab.smf.request import Reply
 
 
-def what_it_requires(startd: "Startd", instance: Instance, reply: "Reply") -> List[Instance]:
+def what_it_requires(startd: "Startd", instance: Instance, reply: "Reply") -> list[Instance]:
     """The instance, its restarter, every require_all entity and a require_any group of one, recursively."""
-    found: List[Instance] = []
+    found: list[Instance] = []
     _walk(startd, instance, found, [], reply)
     return found
 
 
-def _walk(startd: "Startd", instance: Instance, found: List[Instance], above: List[Instance], reply: "Reply") -> None:
+def _walk(startd: "Startd", instance: Instance, found: list[Instance], above: list[Instance], reply: "Reply") -> None:
     if instance in above:
         reply.err(f"svcadm: {instance.fmri}: Dependency cycle detected.")
         return

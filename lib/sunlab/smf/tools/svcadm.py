@@ -1,7 +1,7 @@
 """svcadm(8): writes what svc.startd acts on, and returns. Waiting (-s) is the command's own business."""
 import signal
 import time
-from typing import TYPE_CHECKING, Dict, List, Optional, Tuple
+from typing import TYPE_CHECKING, Optional
 
 from sunlab.smf.configd import complete
 from sunlab.smf.configd.authorise import Caller
@@ -38,7 +38,7 @@ COMMENT_MAX = 1024
 STATES = ("uninitialized", "maintenance", "offline", "disabled", "online", "degraded")
 
 
-def letters(platform: "Platform") -> Dict[str, str]:
+def letters(platform: "Platform") -> dict[str, str]:
     """The subcommands of this platform, and their options."""
     comment = "c:" if platform.selects_by_state else ""
     found = {"enable": "rst", "disable": "st" + comment, "restart": "d", "refresh": "", "mark": "It", "clear": "",
@@ -69,7 +69,7 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
     return admin.carry_out(rest[0], operands, outer.get("S"))
 
 
-def check(command: str, options: Dict[str, str], operands: List[str], outer: Dict[str, str]) -> None:
+def check(command: str, options: dict[str, str], operands: list[str], outer: dict[str, str]) -> None:
     """Raises Usage."""
     if command == "goals" and ("c" in options) != bool(operands):
         return
@@ -85,7 +85,7 @@ def check(command: str, options: Dict[str, str], operands: List[str], outer: Dic
 class Admin:
     """One svcadm command."""
 
-    def __init__(self, startd: "Startd", request: "Request", reply: "Reply", options: Dict[str, str],
+    def __init__(self, startd: "Startd", request: "Request", reply: "Reply", options: dict[str, str],
                  verbose: bool) -> None:
         self.startd = startd
         self.repository = startd.repository
@@ -95,7 +95,7 @@ class Admin:
         self.verbose = verbose
         self.caller = Caller(request.uid)
 
-    def carry_out(self, command: str, operands: List[str], state: Optional[str]) -> int:
+    def carry_out(self, command: str, operands: list[str], state: Optional[str]) -> int:
         if len(self.options.get("c", "")) >= COMMENT_MAX:
             self.reply.err("svcadm: disable -c comment too long.")
             return 1
@@ -252,21 +252,21 @@ class Admin:
         milestone.go(self.startd, name)
         return 0
 
-    def goals(self, operands: List[str]) -> int:
+    def goals(self, operands: list[str]) -> int:
         """The services that svc:/milestone/goals:default stands for (Solaris 11.4); -c: as installed."""
         from sunlab.smf import milestone
         goal = milestone.goals(self.repository)
         if goal is None or not self.caller.may_enable(goal, False):
             self.reply.err(f"svcadm: {GOALS}: Permission denied.")
             return 1
-        chosen: List[str] = []
+        chosen: list[str] = []
 
         def choose(instance: Instance) -> Optional[int]:
             chosen.append(str(instance.fmri))
             return None
         status = act_on(self.repository, operands, self.reply, "svcadm", choose)
         if not status:
-            entities: Tuple[str, ...] = tuple(chosen) or milestone.INSTALLED_GOALS
+            entities: tuple[str, ...] = tuple(chosen) or milestone.INSTALLED_GOALS
             self.repository.put(goal, "goals", "entities", Prop("fmri", entities))
             self.startd.refresh([goal.fmri])
             self.ask(goal, "clear", "maint_off")

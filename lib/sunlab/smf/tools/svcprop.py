@@ -1,5 +1,5 @@
 """svcprop(1): the values of properties, from the running snapshot unless asked otherwise (cmd/svc/svcprop)."""
-from typing import TYPE_CHECKING, Dict, Iterator, List, NamedTuple, Tuple
+from typing import TYPE_CHECKING, Iterator, NamedTuple
 
 from sunlab.smf.configd.authorise import Caller
 from sunlab.smf.configd.fmri import is_glob, matches, matches_service, parse
@@ -65,7 +65,7 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
         return wrong.status
 
 
-def _wanted(text: str) -> Tuple[str, ...]:
+def _wanted(text: str) -> tuple[str, ...]:
     """The parts of a -p. Raises Usage, Wrong."""
     from sunlab.smf.configd.fmri import COMPONENT
     parts = tuple(text.split("/"))
@@ -80,10 +80,10 @@ def _wanted(text: str) -> Tuple[str, ...]:
 # --- operands
 
 
-def _targets(startd: "Startd", operands: List[str], single: bool, options: Dict[str, str],
-             reply: "Reply") -> Tuple[List[Target], bool]:
+def _targets(startd: "Startd", operands: list[str], single: bool, options: dict[str, str],
+             reply: "Reply") -> tuple[list[Target], bool]:
     """What the operands mean, each once, and whether each meant something; with `single` no more than one thing."""
-    found: Dict[Target, None] = {}
+    found: dict[Target, None] = {}
     good = True
     for pattern in operands:
         here = list(_meant(startd, pattern))
@@ -119,7 +119,7 @@ def _meant(startd: "Startd", pattern: str) -> Iterator[Target]:
 # --- views
 
 
-def _view(entity: Entity, options: Dict[str, str]) -> Groups:
+def _view(entity: Entity, options: dict[str, str]) -> Groups:
     """Raises Wrong."""
     if isinstance(entity, Service):
         if "s" in options:
@@ -141,7 +141,7 @@ def _view(entity: Entity, options: Dict[str, str]) -> Groups:
 class Told:
     """The form of what is printed: properties are typed once a whole group has been printed, or several entities."""
 
-    def __init__(self, options: Dict[str, str], wanted: List[Tuple[str, ...]], count: int, caller: Caller,
+    def __init__(self, options: dict[str, str], wanted: list[tuple[str, ...]], count: int, caller: Caller,
                  reply: "Reply") -> None:
         self.options = options
         self.wanted = wanted
@@ -223,7 +223,7 @@ def _kind(entity: Entity) -> str:
 # --- waiting
 
 
-def _wait(startd: "Startd", targets: List[Target], told: Told) -> int:
+def _wait(startd: "Startd", targets: list[Target], told: Told) -> int:
     """-w: answered when the group, of the entity itself, is next written. Raises Wrong."""
     if not targets:
         return 1
@@ -257,7 +257,7 @@ def _wait(startd: "Startd", targets: List[Target], told: Told) -> int:
 # --- layers
 
 
-def _layers(entity: Entity, wanted: List[Tuple[str, ...]], layer: str, reply: "Reply") -> int:
+def _layers(entity: Entity, wanted: list[tuple[str, ...]], layer: str, reply: "Reply") -> int:
     """-l: with the layer that set it, once for every layer (Solaris 11.4)."""
     from sunlab.smf.editor.layer import layered
     shown = False

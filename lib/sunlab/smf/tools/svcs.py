@@ -1,7 +1,7 @@
 """svcs(1): what there is and how it is, in columns, in full (-l) or explained (-x)."""
 import os
 import time
-from typing import TYPE_CHECKING, Callable, Dict, Iterable, List, NamedTuple, Optional, Tuple
+from typing import TYPE_CHECKING, Callable, Iterable, NamedTuple, Optional
 
 from sunlab.smf.configd import complete
 from sunlab.smf.configd.fmri import MASTER, Fmri, is_valid_fmri, parse
@@ -38,7 +38,7 @@ class Row(NamedTuple):
     iso: bool                           # the platform shows times as dates and times
     zone: str
 
-    def starred(self, columns: List[str]) -> str:
+    def starred(self, columns: list[str]) -> str:
         return "*" if self.next != "none" and not NEXT_COLUMNS & set(columns) else ""
 
 
@@ -66,7 +66,7 @@ def ctid(line: Row) -> str:
     return "-" if not contracts else contracts[0] + ("*" if len(contracts) > 1 else "")
 
 
-def _state(line: Row, columns: List[str]) -> str:
+def _state(line: Row, columns: list[str]) -> str:
     return line.state + line.starred(columns)
 
 
@@ -74,7 +74,7 @@ def after(line: Row) -> str:
     return "-" if line.next == "none" else LETTER.get(line.next, "?")
 
 
-COLUMNS: Dict[str, Tuple[str, int, Callable[[Row, List[str]], str]]] = {
+COLUMNS: dict[str, tuple[str, int, Callable[[Row, list[str]], str]]] = {
     "state": ("STATE", 14, _state),
     "nstate": ("NSTATE", 13, lambda r, c: "-" if r.next == "none" else r.next),
     "sta": ("STA", 4, lambda r, c: SHORT.get(r.state, "?") + r.starred(c)),
@@ -136,7 +136,7 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
         return 1
 
 
-def _contradict(options: Dict[str, str], operands: List[str]) -> bool:
+def _contradict(options: dict[str, str], operands: list[str]) -> bool:
     """Options that main() of svcs.c does not take together, or without an operand."""
     kinds = [o for o in "dDlxLn" if o in options]
     if len(kinds) > 1 or (kinds and set(options) & {"a", "R", "s", "S"}) or {"z", "Z"} <= set(options):
@@ -146,7 +146,7 @@ def _contradict(options: Dict[str, str], operands: List[str]) -> bool:
     return ("x" in options and "p" in options) or (bool(set(options) & {"d", "D", "l", "n"}) and not operands)
 
 
-def _full(startd: "Startd", operands: List[str], options: Dict[str, str], reply: "Reply") -> int:
+def _full(startd: "Startd", operands: list[str], options: dict[str, str], reply: "Reply") -> int:
     instances, good = each(startd.repository, operands, reply, "svcs")
     if "L" in options:
         if not operands:
@@ -162,7 +162,7 @@ def _full(startd: "Startd", operands: List[str], options: Dict[str, str], reply:
     return 0 if good else 1
 
 
-def _table(startd: "Startd", operands: List[str], options: Dict[str, str], found: List[Tuple[str, str]],
+def _table(startd: "Startd", operands: list[str], options: dict[str, str], found: list[tuple[str, str]],
            reply: "Reply") -> int:
     order = _orders(found)
     restarters = _restarters(startd, found)
@@ -177,7 +177,7 @@ def _table(startd: "Startd", operands: List[str], options: Dict[str, str], found
     if restarters:
         instances = [i for i in instances if _restarter(i) in restarters]
     if "d" in options:
-        shown: List[Instance] = []
+        shown: list[Instance] = []
         for instance in instances:
             good = listing.dependencies(startd, instance, shown, good)
         instances = _unique(shown)
@@ -202,7 +202,7 @@ def _table(startd: "Startd", operands: List[str], options: Dict[str, str], found
     return 0 if good else 1
 
 
-def _orders(found: List[Tuple[str, str]]) -> List[Tuple[str, bool]]:
+def _orders(found: list[tuple[str, str]]) -> list[tuple[str, bool]]:
     """(column, descending) of every -s and -S, the most significant first. Raises Wrong."""
     order = [(text.lower(), name == "-S") for name, text in found if name in ("-s", "-S")]
     for name, text in found:
@@ -211,7 +211,7 @@ def _orders(found: List[Tuple[str, str]]) -> List[Tuple[str, bool]]:
     return order
 
 
-def _columns(options: Dict[str, str]) -> List[str]:
+def _columns(options: dict[str, str]) -> list[str]:
     """Raises Wrong."""
     default = ("zone," if "Z" in options else "") + (
         "state,nstate,stime,ctid,fmri" if "v" in options else "state,stime,fmri")
@@ -222,7 +222,7 @@ def _columns(options: Dict[str, str]) -> List[str]:
     return [c.lower() for c in chosen]
 
 
-def _restarters(startd: "Startd", found: List[Tuple[str, str]]) -> List[Fmri]:
+def _restarters(startd: "Startd", found: list[tuple[str, str]]) -> list[Fmri]:
     """Of every -R: a whole FMRI of an instance, with or without svc:/. Raises Wrong."""
     wanted = []
     for text in [text for name, text in found if name == "-R"]:
@@ -240,7 +240,7 @@ def _restarter(instance: Instance) -> Optional[Fmri]:
     return parse(first(instance.current(), "general", "restarter") or MASTER)
 
 
-def _unique(instances: Iterable[Instance]) -> List[Instance]:
+def _unique(instances: Iterable[Instance]) -> list[Instance]:
     return list({str(i.fmri): i for i in instances}.values())
 
 
@@ -249,7 +249,7 @@ def _listed(instance: Instance) -> bool:
     return any(first(instance.groups, g, "enabled") == "true" for g in ("general", "general_ovr"))
 
 
-def _cell(line: Row, column: str, columns: List[str]) -> str:
+def _cell(line: Row, column: str, columns: list[str]) -> str:
     """With the blank behind it, which one that was cut has not got."""
     _, width, told = COLUMNS[column]
     text = told(line, columns)
@@ -258,7 +258,7 @@ def _cell(line: Row, column: str, columns: List[str]) -> str:
     return (text.rjust(-width) if width < 0 else text.ljust(width)) + " "
 
 
-def _sort_key(line: Row, column: str) -> Tuple[float, float, str]:
+def _sort_key(line: Row, column: str) -> tuple[float, float, str]:
     if column in ("state", "sta", "s"):
         return (_rank(line.state), 0.0, "")
     if column in NEXT_COLUMNS:
@@ -275,7 +275,7 @@ def _rank(state: str) -> float:
     return STATES.index(state) if state in STATES else 99
 
 
-def processes(startd: "Startd", instance: Instance) -> List[Tuple[int, float, str]]:
+def processes(startd: "Startd", instance: Instance) -> list[tuple[int, float, str]]:
     """(pid, start in seconds of the epoch, name) of the members of the instance's contracts."""
     found = []
     for contract in values(instance.groups, "restarter", "contract"):

@@ -3,7 +3,7 @@
 Solaris 11.4's svcadm(8) has -s also for restart, refresh, clear and mark: until the restarter has done it.
 """
 import os
-from typing import TYPE_CHECKING, FrozenSet, Tuple
+from typing import TYPE_CHECKING
 
 from sunlab.smf.configd.fmri import MASTER, parse
 from sunlab.smf.configd.properties import first, values
@@ -42,7 +42,7 @@ def run(startd: "Startd", request: "Request", reply: "Reply") -> int:
     return WAIT if WAIT in statuses else 0
 
 
-def judge(potential: "Potential", instance: Instance, wanted: str, moving: bool) -> Tuple[int, str]:
+def judge(potential: "Potential", instance: Instance, wanted: str, moving: bool) -> tuple[int, str]:
     """The status, and what to say; % stands for the instance."""
     state = first(instance.groups, "restarter", "state")
     if wanted not in ("enable", "disable"):
@@ -75,7 +75,7 @@ class Potential:
     def __init__(self, repository: Repository) -> None:
         self.repository = repository
 
-    def of(self, instance: Instance, seen: FrozenSet[str] = frozenset()) -> bool:
+    def of(self, instance: Instance, seen: frozenset[str] = frozenset()) -> bool:
         name = str(instance.fmri)
         view = instance.running()
         groups = [group for group in view if view[group].type == "dependency"]
@@ -91,14 +91,14 @@ class Potential:
         return isinstance(restarter, Instance) and enabled(restarter) and (
             first(restarter.groups, "restarter", "state") != "maintenance")
 
-    def _group(self, instance: Instance, name: str, seen: FrozenSet[str]) -> bool:
+    def _group(self, instance: Instance, name: str, seen: frozenset[str]) -> bool:
         view = instance.running()
         grouping = first(view, name, "grouping")
         entities = values(view, name, "entities")
         verdicts = [self._entity(entity, grouping, seen) for entity in entities]
         return any(verdicts) or not verdicts if grouping == "require_any" else all(verdicts)
 
-    def _entity(self, entity: str, grouping: str, seen: FrozenSet[str]) -> bool:
+    def _entity(self, entity: str, grouping: str, seen: frozenset[str]) -> bool:
         exclude = grouping == "exclude_all"
         optional = grouping == "optional_all"
         if entity.startswith("file:"):
@@ -113,7 +113,7 @@ class Potential:
         verdicts = [self._instance(one, exclude, optional, seen) for one in found.instances.values()]
         return all(verdicts) if exclude else any(verdicts) or (optional and not verdicts)
 
-    def _instance(self, instance: Instance, exclude: bool, optional: bool, seen: FrozenSet[str]) -> bool:
+    def _instance(self, instance: Instance, exclude: bool, optional: bool, seen: frozenset[str]) -> bool:
         state = first(instance.groups, "restarter", "state")
         if not enabled(instance) or state == "maintenance":
             return optional or exclude

@@ -1,7 +1,7 @@
 """What `sundog quorum status` is told of each kind of holder, and what it says to do about one that is distrusted."""
 import asyncio
 from types import SimpleNamespace
-from typing import Any, Dict
+from typing import Any
 
 import pytest
 
@@ -16,7 +16,7 @@ LIFE = "0b61f0a47c1e9d52"
 
 
 def answer(distrusted: bool = False, of: str = "", silent: str = "", version: int = 0,
-           current: bool = True, outside: str = "") -> Dict[str, Any]:
+           current: bool = True, outside: str = "") -> dict[str, Any]:
     lives = dict.fromkeys(NAMES, LIFE)
     ledger = Ledger(version, voters=lives, distrusted=lives if distrusted else {})
     nodes = {name: NodeSpec(name, ("10.0.0.1",)) for name in ("n1", "n2")}
@@ -31,7 +31,7 @@ def answer(distrusted: bool = False, of: str = "", silent: str = "", version: in
         disks=SimpleNamespace(racks=SimpleNamespace(known=HOLDERS)),
         pinger=SimpleNamespace(state=lambda: {"reached": True}, line=lambda: "10.0.0.254 answers"))
     daemon.node.voting.memories.lives.pop(silent, None)
-    found: Dict[str, Any] = asyncio.run(quorum(daemon))
+    found: dict[str, Any] = asyncio.run(quorum(daemon))
     return found
 
 
@@ -55,8 +55,8 @@ def test_the_arbiter_says_that_it_waits_for_who_may_have_another_timeout() -> No
     assert states[0] == "stands by: 10.0.0.254 answers" and "until n2 has answered: timing.timeout" in states[1]
 
 
-def told(distrusted: bool = False, of: str = "") -> Dict[str, Any]:
-    holders: Dict[str, Any] = answer(distrusted, of)["holders"]
+def told(distrusted: bool = False, of: str = "") -> dict[str, Any]:
+    holders: dict[str, Any] = answer(distrusted, of)["holders"]
     return holders
 
 

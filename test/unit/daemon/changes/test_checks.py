@@ -3,7 +3,7 @@ import asyncio
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import Dict, List, Mapping
+from typing import Mapping
 from unittest.mock import AsyncMock
 
 import pytest
@@ -21,9 +21,9 @@ WITH_DATASET = OLD.replace("pool: tank}", "pool: tank}, orders: {type: dataset, 
 NO_DATASET = (1, "", "cannot open 'tank/none': dataset does not exist\n")
 
 
-def verdicts(old: str, new: str, running: Mapping[str, Dict[str, str]] = {"web": {}},
-             preflight: Mapping[str, List[str]] = {}) -> Dict[str, checks.Verdict]:
-    async def asked() -> Dict[str, checks.Verdict]:
+def verdicts(old: str, new: str, running: Mapping[str, dict[str, str]] = {"web": {}},
+             preflight: Mapping[str, list[str]] = {}) -> dict[str, checks.Verdict]:
+    async def asked() -> dict[str, checks.Verdict]:
         daemon = on_n2(cluster(old))
         daemon.settlement.read = AsyncMock(return_value=cluster(new))
         daemon.settlement.remember = AsyncMock()

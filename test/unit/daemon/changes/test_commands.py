@@ -197,7 +197,8 @@ def test_a_change_that_waits_for_a_slow_stop_admits_no_other_and_can_be_called_o
 
     async def scene(cluster, ann):
         slow = cluster["n2"].smf
-        ledger = lambda: cluster["n3"].run.node.ledger
+        def ledger():
+            return cluster["n3"].run.node.ledger
         slow.disable = lambda *_: slow.now.update({fmri: Seen("online", True) for fmri in slow.now if "web2" in fmri})
         control = Control(cluster["n1"].smf.control)
         control.answer_s = 100

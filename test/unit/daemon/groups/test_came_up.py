@@ -1,17 +1,16 @@
 """What a host itself has brought up, as its kernel does with a pool in the cache file, is stopped before it joins."""
 import time
-from typing import List, Tuple
 
 from sundog.config.model import Cluster, Group
 from unit.daemon.test_three import Machine, Three, play
 
 
 def test_a_pool_that_came_up_with_its_host_is_exported_before_its_group_starts_anywhere(tmp_path):
-    happened: List[str] = []
+    happened: list[str] = []
 
     def bring_up(machine: Machine) -> None:
         """The next boot of this host finds the pool of web imported, and all instances disabled."""
-        def came_up(cluster: Cluster) -> Tuple[str, ...]:
+        def came_up(cluster: Cluster) -> tuple[str, ...]:
             return () if "exported" in happened else ("web",)
 
         def stop_directly(group: Group, name: str) -> None:
@@ -23,7 +22,7 @@ def test_a_pool_that_came_up_with_its_host_is_exported_before_its_group_starts_a
     def watch(machine: Machine) -> None:
         enable = machine.smf.enable
 
-        def watched(fmris: Tuple[str, ...]) -> None:
+        def watched(fmris: tuple[str, ...]) -> None:
             happened.append("started")
             enable(fmris)
         machine.smf.enable = watched

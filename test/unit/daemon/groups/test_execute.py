@@ -3,7 +3,7 @@ import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Tuple
+from typing import Any, Callable, Mapping, NamedTuple
 
 import pytest
 
@@ -34,8 +34,8 @@ class Table(Smf):
     """States in memory; `obeys` False: what is enabled or disabled does not change them by itself."""
 
     def __init__(self) -> None:
-        self.now: Dict[str, Seen] = {fmri: Seen("disabled", False) for fmri in (DATA, IP, GROUP)}
-        self.calls: List[Tuple[str, Tuple[str, ...]]] = []
+        self.now: dict[str, Seen] = {fmri: Seen("disabled", False) for fmri in (DATA, IP, GROUP)}
+        self.calls: list[tuple[str, tuple[str, ...]]] = []
         self.refusal = ""
         self.obeys = True
         self.going_down = False
@@ -49,21 +49,21 @@ class Table(Smf):
         self.calls.append(("svcs", ()))
         return dict(self.now)
 
-    def _change(self, what: str, state: str, fmris: Tuple[str, ...]) -> None:
+    def _change(self, what: str, state: str, fmris: tuple[str, ...]) -> None:
         self.calls.append((what, fmris))
         if self.refusal:
             raise SundogError(self.refusal)
         if self.obeys:
             self.set(state, *fmris)
 
-    def enable(self, fmris: Tuple[str, ...]) -> None:
+    def enable(self, fmris: tuple[str, ...]) -> None:
         self._change("enable", "online", fmris)
 
     def coordinator_disabled(self) -> bool:
         self.wondered += 1
         return self.going_down
 
-    def disable(self, fmris: Tuple[str, ...], lasting: bool) -> None:
+    def disable(self, fmris: tuple[str, ...], lasting: bool) -> None:
         self._change("disable for good" if lasting else "disable", "disabled", fmris)
 
 
@@ -71,12 +71,12 @@ class Stage:
     def __init__(self, cluster: Cluster) -> None:
         self.smf = Table()
         self.events: "asyncio.Queue[Any]" = asyncio.Queue()
-        self.swept: List[Tuple[str, str]] = []
+        self.swept: list[tuple[str, str]] = []
         self.pool = ThreadPoolExecutor(2)
         self.execution = Execution(asyncio.get_running_loop(), self.pool, self.smf, cluster, self.events.put_nowait,
                                    lambda *args, **named: None, lambda group, name: self.swept.append((group, name)))
 
-    def ordered(self) -> List[Tuple[str, Tuple[str, ...]]]:
+    def ordered(self) -> list[tuple[str, tuple[str, ...]]]:
         """What svcadm was told, in order."""
         return [call for call in self.smf.calls if call[0] != "svcs"]
 
@@ -164,7 +164,7 @@ def test_a_disable_that_fails_is_ordered_again_for_long_before_the_group_counts_
         real = stage.smf.disable
         said = ["svcadm failed with status -15"] * failures
 
-        def disable(fmris: Tuple[str, ...], lasting: bool) -> None:
+        def disable(fmris: tuple[str, ...], lasting: bool) -> None:
             if said:
                 raise SundogError(said.pop())
             real(fmris, lasting)
@@ -340,7 +340,7 @@ def test_an_enable_that_fails_after_the_stop_was_ordered_is_no_failed_stop():
     async def scene(stage: Stage) -> None:
         gate = threading.Event()
 
-        def hangs(fmris: Tuple[str, ...]) -> None:
+        def hangs(fmris: tuple[str, ...]) -> None:
             gate.wait(5)
             raise SundogError("'svcadm enable' did not end within 60 s")
         stage.smf.enable = hangs                                                    # type: ignore[method-assign]

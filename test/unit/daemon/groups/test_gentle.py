@@ -1,7 +1,7 @@
 """Restarts and gentle stops as they are ordered of SMF, and what is asked of the host before and meanwhile."""
 import threading
 from dataclasses import replace
-from typing import Any, Callable, Dict, List, Tuple
+from typing import Any, Callable
 
 import pytest
 
@@ -92,7 +92,7 @@ def test_it_runs_before_an_ill_group_goes_too(code: str, step: str, tmp_path: An
 
 @pytest.mark.parametrize("text", ["#!/bin/sh\necho no space; exit 3\n", "#!/nowhere\n"])
 def test_a_script_that_fails_is_told_and_stops_nothing(text: str, tmp_path: Any) -> None:
-    told: List[Tuple[Any, ...]] = []
+    told: list[tuple[Any, ...]] = []
 
     async def scene(stage: Stage) -> None:
         await stage.up()
@@ -104,7 +104,7 @@ def test_a_script_that_fails_is_told_and_stops_nothing(text: str, tmp_path: Any)
     assert "nowhere" in text or told[0][2].endswith("status 3 (it said: no space)")
 
 
-def holding(stage: Stage, answer: Callable[[str], List[str]]) -> None:
+def holding(stage: Stage, answer: Callable[[str], list[str]]) -> None:
     stage.smf.holders = lambda group, name: answer(name)                            # type: ignore[method-assign]
 
 
@@ -127,7 +127,7 @@ def test_who_cannot_be_found_out_holds_nothing_up(how: str, monkeypatch: pytest.
     async def scene(stage: Stage) -> None:
         late = threading.Event()
 
-        def answer(name: str) -> List[str]:
+        def answer(name: str) -> list[str]:
             if how == "fails":
                 raise SundogError("fuser did not end")
             late.wait(10)
@@ -186,7 +186,7 @@ def test_what_a_stop_waits_for_is_known_while_it_lasts() -> None:
         stage.smf.obeys = False
         asked = threading.Event()
 
-        def lingering(group: Group) -> Dict[str, str]:
+        def lingering(group: Group) -> dict[str, str]:
             asked.set()
             return {"ip": "process 313 (httpd)"}
         stage.smf.lingering = lingering                                             # type: ignore[method-assign]

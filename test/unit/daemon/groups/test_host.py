@@ -7,7 +7,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, Iterator, List, Optional, Sequence
+from typing import Any, Iterator, Optional, Sequence
 
 import pytest
 
@@ -164,7 +164,7 @@ def test_a_preflight_is_ended_with_the_command_it_runs_and_begins_no_other(monke
     began = threading.Event()
     ended = []
 
-    def preflight(host: Host, params: Any, known: Any) -> List[Any]:
+    def preflight(host: Host, params: Any, known: Any) -> list[Any]:
         began.set()
         ended.append(host.run(["/bin/sh", "-c", "echo $$; exec sleep 60"], timeout_s=60))
         return []

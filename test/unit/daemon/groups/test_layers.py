@@ -1,7 +1,7 @@
 """A stop goes in layers, against the lab's model of svc.startd and in any order of events."""
 import asyncio
 import random
-from typing import Any, List, Set
+from typing import Any
 
 import pytest
 
@@ -34,9 +34,9 @@ class Host:
         self.now = 0.0
         self.track = Track(SHOP)
         self.machine = Machine(of(platform.SOLARIS), {}, lambda path: False, lambda fmri: False)
-        self.methods: List[orders.Run] = []
-        self.there: Set[str] = set()
-        self.events: List[Any] = []
+        self.methods: list[orders.Run] = []
+        self.there: set[str] = set()
+        self.events: list[Any] = []
         self.fails = ""
         needs = {**{FMRI[name]: tuple(map(FMRI.get, below)) for name, below in NEEDS.items()},
                  SHOP.instance: tuple(FMRI.values())}
@@ -61,7 +61,7 @@ class Host:
         for fmri in fmris:
             self.feed(orders.Enabled(fmri, enabled))
 
-    def follow(self, findings: List[Any]) -> None:
+    def follow(self, findings: list[Any]) -> None:
         for finding in findings:
             if isinstance(finding, (Enable, Disable)):
                 self.switch(finding.fmris, isinstance(finding, Enable))

@@ -1,6 +1,6 @@
 """What is said of a stop that has no end, or waits: the pool that is suspended, the processes that are left."""
 import os
-from typing import Any, List
+from typing import Any
 
 import pytest
 
@@ -35,7 +35,7 @@ def test_where_no_pool_answers_since_one_hangs_its_disks_are_asked(monkeypatch: 
         raise CommandFailed(host.run(["/usr/sbin/zpool", "list"], timeout_s=60.0))
     monkeypatch.setattr(zpool, "probe", silent)
     monkeypatch.setattr(zpool, "second_look", lambda *_: State(Condition.FAILED, "its disks cannot be read", "reset"))
-    asked: List[float] = []
+    asked: list[float] = []
 
     def run(argv: Any, *, timeout_s: float) -> Done:
         asked.append(timeout_s)
@@ -62,7 +62,7 @@ def test_a_type_that_knows_nobody_who_could_hold_it_up_has_none(monkeypatch: pyt
     ("{0} /usr/lib/httpd\n{1} sh\n", "processes {0} (httpd), {1} (sh)"), ("", "processes {0}, {1}"),
     (None, "processes {0}, {1}")])
 def test_what_a_command_has_left_is_named_with_its_programs(ps: Any, named: str) -> None:
-    pids: List[int] = [os.getppid(), 1]
+    pids: list[int] = [os.getppid(), 1]
 
     def run(argv: Any, **_: Any) -> Done:
         if argv[0] == users.PS:

@@ -1,5 +1,5 @@
 """A start that was refused its permit has begun nothing, so nothing of it is stopped, which could reset the host."""
-from typing import Any, List, NamedTuple
+from typing import Any, NamedTuple
 
 import pytest
 
@@ -39,7 +39,7 @@ def refuse(track: Track) -> None:
     assert track.outcome(APP, "start", False, "n1 has no lease", refused=True) == []
 
 
-def swept(track: Track) -> List[str]:
+def swept(track: Track) -> list[str]:
     """What is stopped directly when the group has been disabled, and its pool exported."""
     track.outcome(DATA, "stop", True, "")
     found, = track.look(9, DOWN)

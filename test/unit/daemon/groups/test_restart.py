@@ -1,5 +1,5 @@
 """A resource that is restarted while its group is online, a stop that is given up: down, up again, one answer."""
-from typing import Any, List
+from typing import Any
 
 import pytest
 
@@ -29,7 +29,7 @@ def track() -> Track:
     return active(Track(WEB))
 
 
-def comes_back(track: Track, now: float = 9) -> List[Any]:
+def comes_back(track: Track, now: float = 9) -> list[Any]:
     assert track.look(now, states("offline*", "offline", "offline")) == []
     return track.look(now + 1, UP)
 
@@ -198,7 +198,7 @@ def test_so_is_one_that_is_over_its_time_and_says_what_it_stands_at(track: Track
 
 def test_and_one_that_smf_does_not_carry_out(track: Track) -> None:
     down_to_the_pool(track)
-    found: List[Any] = []
+    found: list[Any] = []
     for second in range(int(STUCK_S) * (MOST_REMINDERS + 2)):
         found += track.look(second, states("online", "disabled", "disabled"))
     assert found[-1] == Deactivated("web", 3, False, "SMF does not stop it: data online")

@@ -1,5 +1,4 @@
 """A host that could not take a group says so before it is needed: once, and not of a group that is just leaving it."""
-from typing import List, Tuple
 
 from sundog.daemon.groups.standby import Standby
 
@@ -7,7 +6,7 @@ GROUPS = {"web": None, "db": None}
 
 
 def test_what_two_looks_have_found_is_told_once_and_so_is_its_end() -> None:
-    told: List[Tuple[str, ...]] = []
+    told: list[tuple[str, ...]] = []
     standby = Standby(lambda *said: told.append(said))
     standby.found({"web": "pool tank is on no device"}, GROUPS)
     standby.found({}, GROUPS)
@@ -21,7 +20,7 @@ def test_what_two_looks_have_found_is_told_once_and_so_is_its_end() -> None:
 
 
 def test_a_group_that_is_gone_is_not_fit_again() -> None:
-    told: List[Tuple[str, ...]] = []
+    told: list[tuple[str, ...]] = []
     standby = Standby(lambda *said: told.append(said))
     for _ in range(2):
         standby.found({"web": "no"}, GROUPS)
@@ -30,7 +29,7 @@ def test_a_group_that_is_gone_is_not_fit_again() -> None:
 
 
 def test_another_reason_is_told_once_it_stays() -> None:
-    told: List[Tuple[str, ...]] = []
+    told: list[tuple[str, ...]] = []
     standby = Standby(lambda *said: told.append(said))
     for why in ("no brand", "no brand", "3 pools", "4 pools", "no pool", "no pool", "no pool"):
         standby.found({"web": why}, GROUPS)

@@ -3,7 +3,7 @@ import asyncio
 import os
 import socket
 import struct
-from typing import List, Mapping, NamedTuple
+from typing import Mapping, NamedTuple
 
 import pytest
 
@@ -37,12 +37,12 @@ groups:
 """
 
 
-def said(text: str) -> List[str]:
+def said(text: str) -> list[str]:
     types: Mapping[str, type] = {"floating-ip": Ip}
     return [str(problem)[7:] for problem in examine(text, name="c.yaml", types=types, fetch=str).problems]
 
 
-def errors(text: str) -> List[str]:
+def errors(text: str) -> list[str]:
     return [line for line in said(text) if ": error: " in line]
 
 

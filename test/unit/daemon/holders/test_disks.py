@@ -1,6 +1,5 @@
 """Which passive holders a node writes to, over changes of the configuration and restarts."""
 from dataclasses import replace
-from typing import List
 
 from sundog.config.model import Cluster, DiskHolder, WitnessHolder, ZooKeeperHolder
 from sundog.core.ledger.effects import WriteDisk
@@ -18,7 +17,7 @@ class Worker:
 
     def __init__(self, holder: DiskHolder) -> None:
         self.disk = holder
-        self.orders: List[WriteDisk] = []
+        self.orders: list[WriteDisk] = []
         self.closed = False
         self.ended = True
 
@@ -40,7 +39,7 @@ def test_a_holder_that_left_the_configuration_is_known_until_nothing_needs_it(tm
 
 
 def test_a_worker_is_begun_when_needed_replaced_with_its_device_and_ended_when_let_go(tmp_path) -> None:
-    made: List[Worker] = []
+    made: list[Worker] = []
 
     def make(holder: DiskHolder) -> Worker:
         made.append(Worker(holder))

@@ -4,7 +4,7 @@ import subprocess
 import sys
 import threading
 from pathlib import Path
-from typing import Any, Callable, List, Optional, Tuple
+from typing import Any, Callable, Optional
 
 from sundog.core.ledger.effects import WriteDisk
 from sundog.core.ledger.events import DiskAnswered
@@ -26,7 +26,7 @@ class Scripted(Passive):
         self.outcomes, self.go, self.seen = list(outcomes), threading.Semaphore(0), []   # type: ignore[var-annotated]
         self.closed = threading.Event()
 
-    def exchange(self, block: Optional[Block]) -> Tuple[Block, ...]:
+    def exchange(self, block: Optional[Block]) -> tuple[Block, ...]:
         self.seen.append(block)
         outcome = self.outcomes.pop(0)
         if outcome == "hang":
@@ -44,7 +44,7 @@ class Scripted(Passive):
 class Bench:
     def __init__(self, passive: Passive, within_s: float = 30.0, kind: str = "witness") -> None:
         self.answers: "asyncio.Queue[DiskAnswered]" = asyncio.Queue()
-        self.told: List[Tuple[str, str, str]] = []
+        self.told: list[tuple[str, str, str]] = []
         self.worker = HolderWorker(asyncio.get_running_loop(), "n1", "w1", kind, passive, within_s,
                                    Aliases(Racks("/nonexistent")), self.answers.put_nowait,
                                    lambda *told: self.told.append(told))
@@ -56,7 +56,7 @@ class Bench:
     async def answer(self) -> DiskAnswered:
         return await asyncio.wait_for(self.answers.get(), 20)
 
-    def codes(self) -> List[str]:
+    def codes(self) -> list[str]:
         return [code for code, _, _ in self.told]
 
 

@@ -3,7 +3,7 @@ import asyncio
 import os
 import threading
 from pathlib import Path
-from typing import Any, Dict, List
+from typing import Any
 
 import pytest
 
@@ -35,7 +35,7 @@ def write_hurriedly(holders: Holders, name: str, number: int) -> None:
 
 
 class Racks:
-    known: Dict[str, DiskHolder] = {}
+    known: dict[str, DiskHolder] = {}
 
 
 @pytest.mark.parametrize("name", ["d", "e"])
@@ -108,7 +108,7 @@ def test_a_partition_under_two_names_has_one_vote_and_keeps_what_it_acknowledged
 
     async def story() -> None:
         answers: "asyncio.Queue[DiskAnswered]" = asyncio.Queue()
-        told: List[str] = []
+        told: list[str] = []
         loop = asyncio.get_running_loop()
         racks = Racks()
         racks.known = {name: DiskHolder(name, str(tmp_path / name)) for name in ("c2", "c3")}

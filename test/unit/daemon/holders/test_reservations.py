@@ -2,7 +2,7 @@
 import asyncio
 import contextlib
 import threading
-from typing import Any, AsyncIterator, Callable, Coroutine, List, Optional, Set
+from typing import Any, AsyncIterator, Callable, Coroutine, Optional
 
 import pytest
 
@@ -29,11 +29,11 @@ class World:
         self.cluster = Cluster("shop", "k", {}, {}, {}, timing=Timing(0.3), fence={"n1": (level,), "n2": (level,)})
         self.right = True
         self.members = ["n1", "n2"]
-        self.running: Set[str] = set()
+        self.running: set[str] = set()
         # Its end; None: it is always ahead, as if granted for what has just been said.
         self.last_lease: Optional[float] = None
         self.condemned = self.changes = self.rights = 0
-        self.told: List[str] = []
+        self.told: list[str] = []
 
     def begin(self) -> Reservations:
         self.loop = asyncio.get_running_loop()

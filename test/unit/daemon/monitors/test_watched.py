@@ -1,7 +1,7 @@
 """The coordinator's side of the monitor: what it is told to look at, and what becomes of what it finds."""
 import asyncio
 from dataclasses import replace
-from typing import Any, Dict, List, Tuple
+from typing import Any
 
 import pytest
 
@@ -54,8 +54,8 @@ class World:
         assert found.cluster is not None, found.problems
         self.loop = Loop()
         self.execution = Execution(found.cluster)
-        self.happened: List[Any] = []
-        self.journal: List[Tuple[str, str]] = []
+        self.happened: list[Any] = []
+        self.journal: list[tuple[str, str]] = []
         self.ledger = Ledger(groups={"web": GroupEntry(epoch=4)})
         loop: Any = self.loop
         execution: Any = self.execution
@@ -74,7 +74,7 @@ class World:
     def found(self, resource: str, state: str, said: str = "", **more: Any) -> None:
         self.watched.found("web", 4, resource, Found(state, said, **more))
 
-    def states(self) -> Dict[str, str]:
+    def states(self) -> dict[str, str]:
         return {name: row["state"] for name, row in self.watched.told(self.track.group).items()}
 
 
@@ -162,7 +162,7 @@ def test_a_method_defers_no_failure_of_what_its_resource_needs(world: World) -> 
 @pytest.mark.parametrize("method_runs", [True, False])
 def test_a_failed_check_waits_for_a_look_at_smf_that_is_newer_than_itself(world: World, method_runs: bool) -> None:
     """The last look may be from just before an operator's `svcadm restart`."""
-    waiting: List[Any] = []
+    waiting: list[Any] = []
     world.watched._look_if_older = lambda at, then: not waiting and not waiting.append(then)
     world.phase(ACTIVE)
     world.found("data", "bad", "not imported")

@@ -3,7 +3,7 @@ import asyncio
 import hmac
 import os
 import socket
-from typing import Any, Awaitable, Callable, List
+from typing import Any, Awaitable, Callable
 
 import pytest
 
@@ -18,7 +18,7 @@ from sundog.link.tcp.connections import MOST_OF_ONE
 from sundog.resource import parameters
 
 KEY = bytes(range(32))
-TOLD: List[Any] = []
+TOLD: list[Any] = []
 ZONE = """\
 cluster: shop
 nodes: {n1: {addresses: [10.0.0.1]}, n2: {addresses: [10.0.0.2]}}

@@ -1,7 +1,7 @@
 """A cluster.yaml that is changed by hand under groups that run: they are stopped by what they were started with."""
 import os
 import threading
-from typing import Any, Callable, Tuple
+from typing import Any, Callable
 
 import pytest
 
@@ -63,7 +63,7 @@ def test_where_nothing_runs_the_file_counts(tmp_path):
     play(tmp_path, 130, scene)
 
 
-def shelved(tmp_path: Any, laid_out: str, now: str) -> Tuple[Shelf, str]:
+def shelved(tmp_path: Any, laid_out: str, now: str) -> tuple[Shelf, str]:
     """A shelf with the first, and the second as cluster.yaml; the digest of the first."""
     shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
     bundle = Bundle(laid_out)

@@ -4,7 +4,7 @@ import base64
 import json
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any, Tuple
+from typing import Any
 
 import pytest
 
@@ -105,7 +105,7 @@ def sundog(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Captu
         (tmp_path / name).touch(0o600)
         (tmp_path / name).write_bytes(written(key))
 
-    def call(*words: str) -> Tuple[int, str]:
+    def call(*words: str) -> tuple[int, str]:
         code = run(["--control", str(tmp_path / "control"), "key", *words])
         said = capsys.readouterr()
         return code, said.out + said.err
@@ -181,7 +181,7 @@ def site(tmp_path: Path) -> Any:
 
 @pytest.mark.parametrize("keys", [(OLD, OLD), (OLD, FIRST), (NEW, FIRST), (OLD, SECOND)])
 def test_a_witness_with_the_clusters_key_or_its_own_serves_who_accepts_it(
-        site: Site, keys: Tuple[bytes, Key]) -> None:
+        site: Site, keys: tuple[bytes, Key]) -> None:
     for key in (keys[0], witness_key(keys[0], "w1")):
         site.serve("shop", key)
         site.start()

@@ -4,7 +4,7 @@ import gc
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import Any, Callable, Dict, List, NamedTuple, Tuple
+from typing import Any, Callable, NamedTuple
 
 import pytest
 
@@ -45,12 +45,12 @@ class Scene:
 
     def __init__(self, tmp_path: Path, does: Callable[[], None] = lambda: None) -> None:
         self.loop = asyncio.get_running_loop()
-        self.told: List[Tuple[str, str]] = []
-        self.failed: List[Any] = []
-        self.asked: List[str] = []
-        self.happened: List[Any] = []
-        self.running: Tuple[str, ...] = ()
-        self.held: List[str] = []
+        self.told: list[tuple[str, str]] = []
+        self.failed: list[Any] = []
+        self.asked: list[str] = []
+        self.happened: list[Any] = []
+        self.running: tuple[str, ...] = ()
+        self.held: list[str] = []
         self.loop.set_exception_handler(lambda loop, context: self.failed.append(context))
         self.shelf = Shelf(str(tmp_path / "kept"), str(tmp_path / "etc"))
         self.settlement = Settlement(
@@ -71,10 +71,10 @@ class Scene:
     def refuse_held(self, reason: str) -> None:
         """As the execution of orders."""
 
-    def active(self) -> Tuple[str, ...]:
+    def active(self) -> tuple[str, ...]:
         return self.running
 
-    async def ask(self, *words: Any) -> Dict[str, Any]:
+    async def ask(self, *words: Any) -> dict[str, Any]:
         self.asked.append(words[3])
         return {"ok": True, "text": ""}
 
@@ -97,7 +97,7 @@ def test_a_configuration_that_cannot_be_written_is_told_and_tried_again(tmp_path
         (tmp_path / "etc").mkdir()
         (tmp_path / "etc/files").write_text("in the way")
         one = Scene(tmp_path)
-        tried: List[Bundle] = []
+        tried: list[Bundle] = []
         install = one.shelf.install
         one.shelf.install = lambda bundle: tried.append(bundle) or install(bundle)  # type: ignore[method-assign,func-returns-value]
         one.settlement.wanted(one.order)
@@ -118,7 +118,7 @@ def test_whatever_goes_wrong_with_this_host_is_tried_again(tmp_path: Path, troub
         if len(tries) < 2:
             tries.append(trouble)
             raise trouble
-    tries: List[Exception] = []
+    tries: list[Exception] = []
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
@@ -186,7 +186,7 @@ def test_what_is_asked_for_while_another_comes_into_force_stays(tmp_path: Path) 
 def test_the_starts_of_a_group_that_changes_wait_until_its_instances_are_made(tmp_path: Path, trouble: str) -> None:
     """It is offline, so its configuration may come into force; an operator has it online in the middle of that."""
     async def scene() -> None:
-        held: List[List[str]] = []
+        held: list[list[str]] = []
 
         def makes() -> None:
             held.append(list(here.held))
@@ -292,7 +292,7 @@ def test_groups_whose_instances_are_yet_to_be_made_wait_for_them_also_while_anot
     """A coordinator that was restarted under running groups has not laid out its own configuration yet."""
     async def scene() -> None:
         (tmp_path / "etc").mkdir()
-        held: List[List[str]] = []
+        held: list[list[str]] = []
         goes_on = threading.Event()
 
         def makes() -> None:
@@ -331,7 +331,7 @@ def test_a_group_that_smf_refuses_is_held_and_logged_once_while_the_configuratio
         tries.append(None)
         if len(tries) < 3:
             raise LayoutFailed({"web": "svccfg refused 'add web,app'"})
-    tries: List[None] = []
+    tries: list[None] = []
 
     async def scene() -> None:
         (tmp_path / "etc").mkdir()

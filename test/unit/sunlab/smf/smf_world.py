@@ -1,5 +1,5 @@
 """A machine of svc.startd without a process or a clock, for the tests of its rules."""
-from typing import Dict, List, Mapping
+from typing import Mapping
 
 from sunlab import platform
 from sunlab.smf.restarter.machine import Machine
@@ -37,12 +37,12 @@ class World:
     def __init__(self, throttle: Throttle = ILLUMOS, auto: bool = True,
                  exits: Mapping[int, str] = platform.ILLUMOS.exits) -> None:
         self.files: set = set()
-        self.alive: Dict[str, bool] = {}
+        self.alive: dict[str, bool] = {}
         self.now = 0.0
         self.auto = auto
-        self.ran: List[str] = []            # "start a", "stop b", ...
-        self.pending: List[Run] = []
-        self.orders: List[Order] = []
+        self.ran: list[str] = []            # "start a", "stop b", ...
+        self.pending: list[Run] = []
+        self.orders: list[Order] = []
         self.machine = Machine(throttle, exits, self.files.__contains__, lambda f: not self.alive.get(f, True))
 
     def feed(self, event: Event) -> None:
@@ -90,6 +90,6 @@ class World:
         self.ran.clear()
         self.orders.clear()
 
-    def states(self, name: str) -> List[str]:
+    def states(self, name: str) -> list[str]:
         return [o.state + ("*" if o.next != "none" else "") for o in self.orders
                 if isinstance(o, State) and o.fmri == fmri(name)]

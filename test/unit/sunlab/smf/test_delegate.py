@@ -1,5 +1,4 @@
 """Instances of another restarter: what svc.startd tells it and what it makes of its reports (smf_restarter(7))."""
-from typing import List
 
 from sunlab.smf.restarter.orders import Asked, Bound, Enabled, Removed, Reported, Tell, Unbound
 from sunlab.smf.restarter.spec import Spec
@@ -8,7 +7,7 @@ from unit.sunlab.smf.smf_world import World, fmri, needs
 OURS = fmri("inetd")
 
 
-def told(world: World) -> List[str]:
+def told(world: World) -> list[str]:
     found = [f"{order.what} {order.fmri[10:-8]}" for order in world.orders if isinstance(order, Tell)]
     world.orders.clear()
     return found

@@ -2,7 +2,6 @@
 import re
 import subprocess
 from pathlib import Path
-from typing import Dict, List
 
 import pytest
 
@@ -53,7 +52,7 @@ def text(enabled: str = "true", start: str = "/bin/a", pool: str = "tank", overr
     return BODY.format(enabled=enabled, start=start, pool=pool, override=override)
 
 
-def imported(repository: Repository, source: str) -> List[str]:
+def imported(repository: Repository, source: str) -> list[str]:
     done = upgrade.apply(repository, manifest.read(source, SOURCE), SOURCE)
     for name in done.touched:
         the(repository, name).take("running")
@@ -197,8 +196,8 @@ def wanted(**props: str) -> manifest.GroupDef:
     ({}, {"a": "2"}, {}, {"a": "2"}, ""),
     ({}, {"a": "2"}, {"a": "x"}, {"a": "x"}, '(new property "g/a" has different values)'),
     ({"a": "1"}, {"a": "1"}, {}, {}, "")])
-def test_each_way_that_a_property_can_have_changed(last: Dict[str, str], new: Dict[str, str], now: Dict[str, str],
-                                                   after: Dict[str, str], warned: str) -> None:
+def test_each_way_that_a_property_can_have_changed(last: dict[str, str], new: dict[str, str], now: dict[str, str],
+                                                   after: dict[str, str], warned: str) -> None:
     props, warnings = upgrade.entries(A, "g", group(**last), wanted(**new), group(**now), group(**now))
     assert props == group(**after).props
     assert warnings == ([f"Conflict upgrading {A} {warned}."] if warned else [])

@@ -1,12 +1,11 @@
 """In which order a host that leaves for another milestone disables what does not belong there."""
-from typing import List
 
 from sunlab.smf.milestone import leaves
 from sunlab.smf.restarter.spec import Spec
 from unit.sunlab.smf.smf_world import World, fmri, needs
 
 
-def order_of(world: World) -> List[str]:
+def order_of(world: World) -> list[str]:
     """Each step's instances; the world disables them before the next."""
     steps = []
     outside = set(world.machine.units)

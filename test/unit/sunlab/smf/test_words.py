@@ -1,5 +1,5 @@
 """FMRIs and patterns, tokens, values: the small pure parts of the lab's SMF."""
-from typing import List, Optional
+from typing import Optional
 
 import pytest
 
@@ -36,7 +36,7 @@ def test_a_log_is_named_with_dashes() -> None:
     assert log_name("system/sundog/group", "web") == "system-sundog-group:web.log"
 
 
-def look(fmri: Optional[str], group: str, name: str) -> Optional[List[str]]:
+def look(fmri: Optional[str], group: str, name: str) -> Optional[list[str]]:
     return {(None, "sundog", "address"): ["10.0.0.1/24"], (None, "sundog", "many"): ["a b", "c;d"],
             (None, "sundog", "empty"): [""], (None, "application", "x"): ["y"],
             ("svc:/o:i", "g", "p"): ["other"]}.get((fmri, group, name))

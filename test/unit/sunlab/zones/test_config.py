@@ -1,6 +1,5 @@
 """What zonecfg keeps, reads back, shows and exports, and how zoneadm lists it."""
 from pathlib import Path
-from typing import Dict, List
 
 import pytest
 from hypothesis import given
@@ -23,7 +22,7 @@ TEXT = st.text(st.characters(codec="utf-8", categories=("L", "N", "P", "S", "Zs"
 def resources(draw: st.DrawFn) -> Resource:
     kind = draw(st.sampled_from(["fs", "net", "device", "attr", "dataset", "admin", "rctl"]))
     pairs = {name: draw(TEXT) for name in schema.KINDS[kind].properties}
-    values: List[str] = []
+    values: list[str] = []
     if kind == "fs":
         values = draw(st.lists(TEXT, max_size=2))
     if kind == "rctl":
@@ -32,7 +31,7 @@ def resources(draw: st.DrawFn) -> Resource:
 
 
 @given(TEXT, st.lists(resources(), max_size=3))
-def test_a_configuration_is_read_as_it_was_written(path: str, found: List[Resource]) -> None:
+def test_a_configuration_is_read_as_it_was_written(path: str, found: list[Resource]) -> None:
     scalars = {"zonepath": path, "brand": "ipkg"}
     again = config.read(config.written("web1", ZoneConfig(scalars, found)).encode())
     assert again.scalars == scalars
@@ -248,7 +247,7 @@ def test_a_name_that_no_zone_may_have_is_refused(name: str) -> None:
 
 
 @pytest.mark.parametrize("arguments", [["-z", "-x", "info"], ["-z", "web1", "-f"], [], ["info"]])
-def test_a_misuse_is_exit_status_2(node: Path, arguments: List[str]) -> None:
+def test_a_misuse_is_exit_status_2(node: Path, arguments: list[str]) -> None:
     assert zonecfg.main(arguments) == 2
 
 
@@ -311,5 +310,5 @@ def test_memory_is_shown_with_its_unit(size: int, text: str) -> None:
 
 
 def test_the_platforms_differ_in_what_create_without_a_template_makes(solaris: Path) -> None:
-    blank: Dict[str, str] = config.blank().scalars
+    blank: dict[str, str] = config.blank().scalars
     assert (blank["ip-type"], blank["zonepath"]) == ("exclusive", "/system/zones/%{zonename}")

@@ -1,10 +1,9 @@
 """What the zones' restarter of Solaris 11.4 makes of a zone's instance (svc.zones(8))."""
-from typing import List
 
 from sunlab.zones.keeper import Keeper
 
 
-def said(keeper: Keeper) -> List[str]:
+def said(keeper: Keeper) -> list[str]:
     return [str(order) for order in keeper.taken()]
 
 

@@ -1,7 +1,7 @@
 """Puts stand-ins into the texts of a support bundle. The same name gets the same stand-in in all of them."""
 import json
 import re
-from typing import Dict, List, Match, Optional, Set, Tuple
+from typing import Match, Optional
 
 from sundog.cli.parts.anonymous.vocabulary import is_common
 from sundog.cli.parts.hidden import REMOVED
@@ -27,10 +27,10 @@ _TOKEN = re.compile(rf"\\(?:u[0-9a-f]{{4}}|[ntr\\])|({_LETTERS_AND_DIGITS})(-\d+
 class Anonymizer:
     def __init__(self) -> None:
         self._standins = StandIns()
-        self._mail_addresses: Set[str] = set()
-        self._learned: Dict[str, str] = {}                      # text -> kind
-        self._phrases: Optional[Dict[str, str]] = None          # the same, as the text looks after _replace_shapes
-        self._lengths: Dict[str, List[int]] = {}                # first word -> lengths of phrases, the longest first
+        self._mail_addresses: set[str] = set()
+        self._learned: dict[str, str] = {}                      # text -> kind
+        self._phrases: Optional[dict[str, str]] = None          # the same, as the text looks after _replace_shapes
+        self._lengths: dict[str, list[int]] = {}                # first word -> lengths of phrases, the longest first
 
     def learn(self, kind: str, text: str) -> None:
         """Replace `text` wherever it stands. Learn everything before the first `anonymize`."""
@@ -53,7 +53,7 @@ class Anonymizer:
         phrases = self._prepared_phrases()
         text = self._replace_shapes(text)
         standins = set(self._standins.names.values())
-        pieces: List[str] = []
+        pieces: list[str] = []
         done = 0
         for token in _TOKEN.finditer(text):
             if token.start() < done or not token[1]:
@@ -67,7 +67,7 @@ class Anonymizer:
                 done = end
         return "".join(pieces) + text[done:]
 
-    def _phrase_at(self, text: str, token: Match[str], phrases: Dict[str, str]) -> Tuple[int, str]:
+    def _phrase_at(self, text: str, token: Match[str], phrases: dict[str, str]) -> tuple[int, str]:
         """Return the end and the kind of the longest learned text that begins at `token`; the kind may be empty."""
         for length in self._lengths.get(token[1], ()):
             end = token.start() + length
@@ -77,10 +77,10 @@ class Anonymizer:
                 return end, kind
         return 0, ""
 
-    def _prepared_phrases(self) -> Dict[str, str]:
+    def _prepared_phrases(self) -> dict[str, str]:
         if self._phrases is None:
             self._phrases = {}
-            lengths: Dict[str, Set[int]] = {}
+            lengths: dict[str, set[int]] = {}
             for learned, kind in self._learned.items():
                 for spelling in dict.fromkeys((learned, json.dumps(learned)[1:-1])):
                     shaped = self._replace_shapes(spelling)
@@ -114,7 +114,7 @@ def _unescape_letters(escapes: Match[str]) -> str:
 def without_comments(source: str) -> str:
     """Return YAML without its comments. Raises yaml.YAMLError."""
     import yaml
-    pieces: List[str] = []
+    pieces: list[str] = []
     done = 0
     for token in yaml.scan(source):
         start = max(token.start_mark.index, done)

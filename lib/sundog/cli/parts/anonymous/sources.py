@@ -2,14 +2,14 @@
 import json
 import re
 from dataclasses import fields, is_dataclass
-from typing import Any, Iterator, Mapping, Tuple
+from typing import Any, Iterator, Mapping
 from urllib.parse import urlsplit
 
 from sundog.config.fields import Address, Field, PoolName, Word, ZoneName
 from sundog.monitor.parts.host import Pool
 from sundog.monitor.parts.words import Host, Url
 
-Found = Iterator[Tuple[str, str]]
+Found = Iterator[tuple[str, str]]
 
 #: The kind of the values of these keys in cluster.yaml, also among the options of a fence agent.
 _CONFIGURATION_KEYS = {

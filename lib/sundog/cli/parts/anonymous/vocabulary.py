@@ -6,7 +6,6 @@ import re
 import signal
 from functools import lru_cache
 from pathlib import Path
-from typing import FrozenSet
 
 import sundog
 
@@ -25,7 +24,7 @@ intervention manually possibly resulting unaffected
 
 
 @lru_cache(maxsize=None)
-def common_words() -> FrozenSet[str]:
+def common_words() -> frozenset[str]:
     """Return the words in lower case. A word is a run of ASCII letters."""
     texts = [_SYSTEM, *dir(builtins), *errno.errorcode.values(), *map(os.strerror, errno.errorcode),
              *(one.name for one in signal.Signals), *"abcdefghijklmnopqrstuvwxyz"]

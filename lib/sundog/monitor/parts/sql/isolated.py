@@ -6,7 +6,7 @@ import os
 import socket
 import sys
 from abc import abstractmethod
-from typing import Any, Dict, Optional
+from typing import Any, Optional
 
 from sundog import version
 from sundog.monitor.parts import inside
@@ -29,7 +29,7 @@ class Isolated(Database):
     product = ""
 
     @abstractmethod
-    def environment(self) -> Dict[str, str]:
+    def environment(self) -> dict[str, str]:
         """Variables that the driver needs."""
 
     def login(self, call: Call, password: str) -> None:
@@ -61,7 +61,7 @@ class Isolated(Database):
         params = {name: text_of(value) for name, value in self.p._asdict().items() if value is not None}
         self._ask(call, "the driver", {"type": self.TYPE, "params": params, "zone": call.zone, "zlogin": inside.ZLOGIN})
 
-    def _ask(self, call: Call, who: str, request: Dict[str, Any], heard: bool = True) -> Any:
+    def _ask(self, call: Call, who: str, request: dict[str, Any], heard: bool = True) -> Any:
         import json
         assert self._line is not None
         self._line.settimeout(call.left_s(who, True))

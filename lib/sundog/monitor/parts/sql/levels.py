@@ -5,7 +5,7 @@ reserved one, which is queried only while the server has no free connection.
 """
 from abc import ABC, abstractmethod
 from enum import Enum, auto
-from typing import Any, Iterator, NamedTuple, Optional, Sequence, Type
+from typing import Any, Iterator, NamedTuple, Optional, Sequence
 
 from sundog.errors import SundogError
 from sundog.link.key import password_of
@@ -93,7 +93,7 @@ def limit_s(call: Call) -> float:
     return max(0.9 * call.left_s("the database", True), 0.001)
 
 
-def ask_database(kind: Type[Database], p: Any, call: Call) -> str:
+def ask_database(kind: type[Database], p: Any, call: Call) -> str:
     # The password comes first: MySQL locks out a host that often leaves without a login.
     password = password_of(p.password_file) if p.password_file else ""
     reserve = call.reserve if p.connection == "keep" else None

@@ -4,7 +4,7 @@ import select
 import socket
 import threading
 from contextlib import contextmanager, suppress
-from typing import Callable, Iterator, List, Optional, Tuple
+from typing import Callable, Iterator, Optional
 
 from sundog.errors import SundogError
 from sundog.monitor.parts.talk import Call, Talk
@@ -14,9 +14,9 @@ Check = Optional[Callable[[bytes], None]]
 
 
 @contextmanager
-def relay(call: Call, host: str, port: int, check: Check) -> Iterator[Tuple[str, int]]:
+def relay(call: Call, host: str, port: int, check: Check) -> Iterator[tuple[str, int]]:
     """The address to connect to. It listens only within the block; its connections last until one side closes."""
-    troubles: List[SundogError] = []
+    troubles: list[SundogError] = []
     stop, stopped = socket.socketpair()
     with socket.create_server(("127.0.0.1", 0)) as listener, stopped:
         def accept() -> None:
@@ -41,7 +41,7 @@ def relay(call: Call, host: str, port: int, check: Check) -> Iterator[Tuple[str,
             acceptor.join()
 
 
-def _copy(client: socket.socket, talk: Talk, check: Check, troubles: List[SundogError]) -> None:
+def _copy(client: socket.socket, talk: Talk, check: Check, troubles: list[SundogError]) -> None:
     with talk, client, socket.socket(fileno=os.dup(talk.fileno())) as server, suppress(OSError):
         server.setblocking(True)
         while True:

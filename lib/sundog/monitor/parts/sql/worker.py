@@ -12,7 +12,7 @@ import socket
 import threading
 import time
 from contextlib import ExitStack, suppress
-from typing import Any, Dict, Optional, Tuple
+from typing import Any, Optional
 
 from sundog.kinds import MONITORS
 from sundog.monitor.parts import inside
@@ -32,9 +32,9 @@ class Worker:
     def __init__(self) -> None:
         self._driver: Any = None
         self._connection: Any = None
-        self._relay: Optional[Tuple[str, int]] = None
+        self._relay: Optional[tuple[str, int]] = None
 
-    def reply(self, request: Dict[str, Any]) -> Dict[str, Any]:
+    def reply(self, request: dict[str, Any]) -> dict[str, Any]:
         try:
             return {"result": self._result(request)}
         except NotServed as error:
@@ -55,7 +55,7 @@ class Worker:
         pattern = rf"(?<![\d.]){re.escape(host)}(?!\d)|(?<![\d-]){port}(?!\d)"
         return re.sub(pattern, lambda found: str(self._p.host if found[0] == host else self._p.port), message)
 
-    def _result(self, request: Dict[str, Any]) -> Any:
+    def _result(self, request: dict[str, Any]) -> Any:
         if "statement" in request:
             return self._driver.execute(self._connection, request["statement"], request["within_s"])
         if "password" in request:
